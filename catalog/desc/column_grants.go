@@ -5,16 +5,16 @@ import (
 	"slices"
 )
 
-// systemNames are the columns that every table has, whose numbers go from -6 to -1.
+// systemNames are the names of the system columns, which are numbered -6 to -1.
 var systemNames = [...]string{"tableoid", "cmax", "xmax", "cmin", "xmin", "ctid"}
 
-// SystemGrants are the privileges on one of these columns.
+// SystemGrants is the ACL of a system column.
 type SystemGrants struct {
 	Column int16   `json:"column"`
 	Grants []Grant `json:"acl"`
 }
 
-// Number is that of a column by its name, a table's system columns included; 0 if there is none.
+// Number returns the number of the named column, which may be a system column, or 0 if there is none.
 func (r *Relation) Number(name string) int16 {
 	if i := slices.Index(systemNames[:], name); i >= 0 && r.Kind != ViewKind {
 		return int16(i - len(systemNames))
@@ -23,7 +23,7 @@ func (r *Relation) Number(name string) int16 {
 	return n
 }
 
-// Numbers are those of all live columns, the system's first.
+// Numbers iterates over the numbers of all columns that are not dropped, beginning with the system columns.
 func (r *Relation) Numbers() iter.Seq[int16] {
 	return func(yield func(int16) bool) {
 		for n := -len(systemNames); n <= len(r.Columns); n++ {
@@ -37,7 +37,7 @@ func (r *Relation) Numbers() iter.Seq[int16] {
 	}
 }
 
-// ColumnName is the name of a column.
+// ColumnName returns the name of column n, which may be a system column.
 func (r *Relation) ColumnName(n int16) string {
 	if n < 0 {
 		return systemNames[int(n)+len(systemNames)]
@@ -45,7 +45,7 @@ func (r *Relation) ColumnName(n int16) string {
 	return r.Columns[n-1].Name
 }
 
-// ColumnGrants are the privileges on a column, nil if there are none.
+// ColumnGrants returns the ACL of column n, or nil.
 func (r *Relation) ColumnGrants(n int16) []Grant {
 	if n > 0 {
 		return r.Columns[n-1].Grants
@@ -58,7 +58,7 @@ func (r *Relation) ColumnGrants(n int16) []Grant {
 	return nil
 }
 
-// SetColumnGrants changes them, in a relation that is a Clone.
+// SetColumnGrants replaces the ACL of column n. r must be a Clone.
 func (r *Relation) SetColumnGrants(n int16, list []Grant) {
 	if len(list) == 0 {
 		list = nil

@@ -7,26 +7,26 @@ import (
 	"datapunk/types"
 )
 
-// StatisticsObject is what CREATE STATISTICS asks ANALYZE for (pg_statistic_ext): how columns
-// of a table go together.
+// StatisticsObject is an extended statistics object (pg_statistic_ext). It asks ANALYZE to measure correlations between a
+// table's columns.
 type StatisticsObject struct {
 	Placed
 	Relation types.OID `json:"relation"`
 	Columns  []int16   `json:"columns"` // in ascending order
-	// Exprs have the numbers -1, -2 and so on among the columns.
+	// Exprs are the expressions. They have the column numbers -1, -2 and so on.
 	Exprs  []StatisticsExpr `json:"exprs,omitempty"`
-	Kinds  string           `json:"kinds"` // of d ndistinct, f dependencies, m mcv, e each expression by itself
+	Kinds  string           `json:"kinds"` // letters: d ndistinct, f dependencies, m mcv, e per-expression statistics
 	Target *int32           `json:"target,omitempty"`
 }
 
-// StatisticsExpr is an expression of which statistics are gathered as of a column.
+// StatisticsExpr is an expression for which ANALYZE gathers statistics as if it were a column.
 type StatisticsExpr struct {
-	Expr      string    `json:"expr"` // stored
+	Expr      string    `json:"expr"` // stored expression
 	Type      types.OID `json:"type"`
 	Collation types.OID `json:"collation,omitempty"`
 }
 
-// Numbers are those of the columns, and then of the expressions.
+// Numbers returns the numbers of the columns, followed by those of the expressions.
 func (o *StatisticsObject) Numbers() []int16 {
 	list := slices.Clone(o.Columns)
 	for i := range o.Exprs {
@@ -35,19 +35,19 @@ func (o *StatisticsObject) Numbers() []int16 {
 	return list
 }
 
-// ID names the object.
+// ID implements Object.
 func (o *StatisticsObject) ID() ID { return ID{Class: ClassStatisticsObject, OID: o.OID} }
 
-// Lookup is the name in its schema.
+// Lookup returns the name in its schema.
 func (o *StatisticsObject) Lookup() Lookup { return o.lookup(ClassStatisticsObject) }
 
-// Duplicate makes a descriptor that may be changed, but for its lists.
+// Duplicate returns a mutable copy, which shares its lists with the original.
 func (o *StatisticsObject) Duplicate() PlacedObject {
 	c := *o
 	return &c
 }
 
-// Needs lists the schema, and the columns, with any of which the object goes.
+// Needs returns the schema and the columns. Dropping any of the columns drops the object.
 func (o *StatisticsObject) Needs() []Need {
 	needs := []Need{o.needsSchema()}
 	columns := slices.Clone(o.Columns)
@@ -56,7 +56,7 @@ func (o *StatisticsObject) Needs() []Need {
 		needs = appendParts(needs, e.Expr)
 	}
 	if len(o.Columns) == 0 {
-		columns = append(columns, 0) // an expression may mention none
+		columns = append(columns, 0) // an expression may reference no column
 	}
 	slices.Sort(columns)
 	for _, c := range slices.Compact(columns) {
@@ -65,23 +65,23 @@ func (o *StatisticsObject) Needs() []Need {
 	return needs
 }
 
-// ExtendedStatistics is what ANALYZE found for a StatisticsObject (pg_statistic_ext_data).
+// ExtendedStatistics is the data that ANALYZE has computed for a StatisticsObject (pg_statistic_ext_data).
 type ExtendedStatistics struct {
 	Object       types.OID    `json:"object"`
 	Columns      []int16      `json:"columns"`
-	Distinct     []Together   `json:"distinct,omitempty"`     // how many values columns have together
-	Dependencies []Together   `json:"dependencies,omitempty"` // how far the last column follows from the others, 0 to 1
+	Distinct     []Together   `json:"distinct,omitempty"`     // number of distinct combinations
+	Dependencies []Together   `json:"dependencies,omitempty"` // degree to which the others determine the last column, 0 to 1
 	Common       *CommonLists `json:"common,omitempty"`
 }
 
-// Together is a number about several columns.
+// Together is a statistic of a group of columns.
 type Together struct {
 	Columns []int16 `json:"columns"`
 	Value   float64 `json:"value"`
 }
 
-// CommonLists are the most common combinations of values: for each column an array
-// (types/array) of its type with one element for each combination.
+// CommonLists is a multivariate MCV list. Values has one array (types/array) for each column, whose element i belongs to
+// combination i.
 type CommonLists struct {
 	Values      [][]byte  `json:"values"`
 	Frequencies []float64 `json:"frequencies"`

@@ -13,15 +13,15 @@ type Extension struct {
 	Owner   types.OID `json:"owner"`
 	Schema  types.OID `json:"schema"`
 	Version string    `json:"version"`
-	// Settled: its objects cannot be moved to another schema.
+	// Settled is set if the extension is not relocatable.
 	Settled bool `json:"settled,omitempty"`
-	// Requires are the extensions without which it cannot be.
+	// Requires lists the extensions that this one depends on.
 	Requires []types.OID `json:"requires,omitempty"`
-	// Members are its objects, but for the functions that name it themselves (Function.Extension).
+	// Members lists the member objects, except functions that refer to the extension through Function.Extension.
 	Members []ID `json:"members,omitempty"`
-	// Tables are those whose rows are dumped, though the extension makes the tables.
+	// Tables lists the configuration tables: the extension creates them, but a dump includes their rows.
 	Tables []DumpedTable `json:"tables,omitempty"`
-	// Initial are the privileges that its scripts have left on members. A dump has only what differs from these.
+	// Initial has the privileges that the scripts left on member objects. A dump includes only the differences from them.
 	Initial []InitialGrants `json:"initial,omitempty"`
 	// NoRelocate names the required extensions that must stay in their schemas.
 	NoRelocate []string `json:"norelocate,omitempty"`
@@ -31,25 +31,25 @@ type Extension struct {
 	Migrations int `json:"migrations,omitempty"`
 }
 
-// InitialGrants are those on one object or column (pg_init_privs).
+// InitialGrants is the initial ACL of an object or column (pg_init_privs).
 type InitialGrants struct {
 	On     ID      `json:"on"`
 	Grants []Grant `json:"acl"`
 }
 
-// DumpedTable is a table of an extension whose rows are its users' own (pg_extension_config_dump).
+// DumpedTable is an extension's configuration table, which holds user data (pg_extension_config_dump).
 type DumpedTable struct {
 	Relation  types.OID `json:"relation"`
-	Condition string    `json:"condition,omitempty"` // WHERE … of the rows
+	Condition string    `json:"condition,omitempty"` // WHERE clause that selects the rows to dump
 }
 
-// ID names the extension.
+// ID implements Object.
 func (e *Extension) ID() ID { return ID{Class: ClassExtension, OID: e.OID} }
 
-// Lookup is the extension's name.
+// Lookup returns the extension's name.
 func (e *Extension) Lookup() Lookup { return Lookup{Class: ClassExtension, Name: e.Name} }
 
-// Needs is the schema of its objects, and other extensions.
+// Needs returns the schema and the required extensions.
 func (e *Extension) Needs() []Need {
 	needs := []Need{{On: ID{Class: ClassSchema, OID: e.Schema}}}
 	for _, oid := range e.Requires {
@@ -58,7 +58,7 @@ func (e *Extension) Needs() []Need {
 	return needs
 }
 
-// Clone copies the extension so deep that its slices may be changed.
+// Clone returns a copy whose slices may be changed.
 func (e *Extension) Clone() *Extension {
 	c := *e
 	c.Requires, c.Members, c.Tables = slices.Clone(e.Requires), slices.Clone(e.Members), slices.Clone(e.Tables)

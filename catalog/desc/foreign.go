@@ -6,7 +6,7 @@ import (
 	"datapunk/types"
 )
 
-// The classes of what is known of data elsewhere.
+// The classes of the objects that describe foreign data.
 const (
 	ClassForeignWrapper types.OID = 2328
 	ClassForeignServer  types.OID = 1417
@@ -19,27 +19,27 @@ type ForeignWrapper struct {
 	Plain
 	// Handler is the function that names the implementation (sql/fdw), or 0.
 	Handler types.OID `json:"handler,omitempty"`
-	// Validator is the function that checks the options of the wrapper and of what belongs to it, or 0.
+	// Validator is the function that checks the options of the wrapper and of the objects that use it, or 0.
 	Validator types.OID `json:"validator,omitempty"`
 	Options   []string  `json:"options,omitempty"` // name=value
 }
 
-// ID names the wrapper.
+// ID implements Object.
 func (w *ForeignWrapper) ID() ID { return ID{Class: ClassForeignWrapper, OID: w.OID} }
 
-// Lookup is the wrapper's name.
+// Lookup returns the wrapper's name.
 func (w *ForeignWrapper) Lookup() Lookup { return Lookup{Class: ClassForeignWrapper, Name: w.Name} }
 
 // Needs returns the handler and the validator.
 func (w *ForeignWrapper) Needs() []Need { return appendUsers(nil, ClassProc, w.Handler, w.Validator) }
 
-// Copy makes a descriptor that may be changed, but for its options.
+// Copy returns a mutable copy, which shares its options with the original.
 func (w *ForeignWrapper) Copy() PlainObject {
 	c := *w
 	return &c
 }
 
-// ForeignServer is a server of such a wrapper (pg_foreign_server).
+// ForeignServer is a foreign server (pg_foreign_server).
 type ForeignServer struct {
 	Plain
 	Wrapper types.OID `json:"wrapper"`
@@ -48,30 +48,30 @@ type ForeignServer struct {
 	Options []string  `json:"options,omitempty"`
 }
 
-// ID names the server.
+// ID implements Object.
 func (s *ForeignServer) ID() ID { return ID{Class: ClassForeignServer, OID: s.OID} }
 
-// Lookup is the server's name.
+// Lookup returns the server's name.
 func (s *ForeignServer) Lookup() Lookup { return Lookup{Class: ClassForeignServer, Name: s.Name} }
 
-// Needs is the wrapper.
+// Needs returns the wrapper.
 func (s *ForeignServer) Needs() []Need {
 	return []Need{{On: ID{Class: ClassForeignWrapper, OID: s.Wrapper}}}
 }
 
-// Copy makes a descriptor that may be changed, but for its options.
+// Copy returns a mutable copy, which shares its options with the original.
 func (s *ForeignServer) Copy() PlainObject {
 	c := *s
 	return &c
 }
 
-// ForeignSource says where the rows of a foreign table are (pg_foreign_table).
+// ForeignSource is the server and the options of a foreign table (pg_foreign_table).
 type ForeignSource struct {
 	Server  types.OID `json:"server"`
 	Options []string  `json:"options,omitempty"`
 }
 
-// UserMapping says as whom a role uses a server (pg_user_mapping).
+// UserMapping holds the options, such as credentials, with which a role connects to a foreign server (pg_user_mapping).
 type UserMapping struct {
 	OID     types.OID `json:"oid"`
 	Role    types.OID `json:"role"` // 0 is PUBLIC
@@ -79,15 +79,15 @@ type UserMapping struct {
 	Options []string  `json:"options,omitempty"`
 }
 
-// ID names the mapping.
+// ID implements Object.
 func (m *UserMapping) ID() ID { return ID{Class: ClassUserMapping, OID: m.OID} }
 
-// Lookup is whose mapping it is on which server.
+// Lookup identifies the mapping by server and role.
 func (m *UserMapping) Lookup() Lookup {
 	return Lookup{Class: ClassUserMapping, Namespace: m.Server, Name: strconv.FormatUint(uint64(m.Role), 10)}
 }
 
-// Needs is the server.
+// Needs returns the server.
 func (m *UserMapping) Needs() []Need {
 	return []Need{{On: ID{Class: ClassForeignServer, OID: m.Server}}}
 }

@@ -9,14 +9,14 @@ import (
 	"datapunk/types"
 )
 
-// Function is a user's function or procedure (pg_proc). Privileges on it are ObjectGrants.
+// Function is a user-defined function or procedure (pg_proc). Its ACL is stored separately, as ObjectGrants.
 type Function struct {
 	OID        types.OID  `json:"oid"`
 	Name       string     `json:"name"`
 	Schema     types.OID  `json:"schema"`
 	Owner      types.OID  `json:"owner"`
 	Language   types.OID  `json:"language"`
-	Kind       byte       `json:"kind,omitempty"` // 'p' a procedure, 'w' a window function, 'a' an aggregate, 0 another
+	Kind       byte       `json:"kind,omitempty"` // 'p' procedure, 'w' window function, 'a' aggregate, 0 normal function
 	Args       []Argument `json:"args,omitempty"`
 	Return     types.OID  `json:"return"`
 	Set        bool       `json:"set,omitempty"`
@@ -28,34 +28,33 @@ type Function struct {
 	Cost       float32    `json:"cost"`
 	Rows       float32    `json:"rows,omitempty"`
 	Source     string     `json:"source,omitempty"`     // the body as it was written
-	Body       []string   `json:"body,omitempty"`       // of a body in SQL's own syntax: stored queries
-	Expression bool       `json:"expression,omitempty"` // Body is that of RETURN, a single expression
+	Body       []string   `json:"body,omitempty"`       // the stored queries of a SQL-standard body
+	Expression bool       `json:"expression,omitempty"` // Body is the single expression of RETURN
 	Returns    bool       `json:"returns,omitempty"`    // the last statement of BEGIN ATOMIC is written as RETURN
 	Config     []string   `json:"config,omitempty"`     // SET name=value
 	Depends    []Need     `json:"depends,omitempty"`
 	Aggregate  *Aggregate `json:"aggregate,omitempty"`
-	Library    string     `json:"library,omitempty"`   // of LANGUAGE C: where Source is a symbol
-	Extension  types.OID  `json:"extension,omitempty"` // that it came with: Source names a kernel
+	Library    string     `json:"library,omitempty"`   // for LANGUAGE C: the library in which Source is a symbol
+	Extension  types.OID  `json:"extension,omitempty"` // the extension that supplied it; Source then names a kernel
 	// Level is the compatibility level at which it was created, and at which its body computes.
 	Level compat.Level `json:"level,omitempty"`
 }
 
-// Argument is one parameter, also one that is a result.
+// Argument is an input or output parameter of a function.
 type Argument struct {
 	Name    string    `json:"name,omitempty"`
 	Type    types.OID `json:"type"`
-	Mode    byte      `json:"mode,omitempty"`    // as in pg_proc: o, b, v, t; 0 an input
+	Mode    byte      `json:"mode,omitempty"`    // as in pg_proc: o, b, v, t; 0 means IN
 	Default string    `json:"default,omitempty"` // stored expression
 }
 
-// Input tells the parameters that a caller gives.
+// Input reports whether the caller passes a value for the parameter.
 func (a *Argument) Input() bool { return a.Mode != 'o' && a.Mode != 't' }
 
-// ID names the function.
+// ID implements Object.
 func (f *Function) ID() ID { return ID{Class: ClassProc, OID: f.OID} }
 
-// Lookup is the name with the types of the input arguments: no two functions of a schema
-// have both in common.
+// Lookup identifies the function by name and input types, which together are unique in a schema.
 func (f *Function) Lookup() Lookup {
 	var args []types.OID
 	for i := range f.Args {
@@ -66,7 +65,7 @@ func (f *Function) Lookup() Lookup {
 	return Signature(f.Schema, f.Name, args)
 }
 
-// Signature is by what a function is found.
+// Signature returns the lookup key of a function.
 func Signature(schema types.OID, name string, args []types.OID) Lookup {
 	var b strings.Builder
 	b.WriteString(name)
@@ -81,13 +80,13 @@ func Signature(schema types.OID, name string, args []types.OID) Lookup {
 	return Lookup{Class: ClassProc, Namespace: schema, Name: b.String()}
 }
 
-// The extension plpgsql, which every database has at first, and its language.
+// The OIDs of the extension plpgsql, which is installed in every new database, and of its language.
 const (
 	PLpgSQL         types.OID = 13559
 	PLpgSQLLanguage types.OID = 13563
 )
 
-// Needs lists the schema, the types, and what defaults and a bound body name.
+// Needs returns the schema, the types, and the objects that defaults and a SQL-standard body refer to.
 func (f *Function) Needs() []Need {
 	var needs []Need
 	if f.Language == PLpgSQLLanguage {
@@ -115,7 +114,7 @@ func (f *Function) Needs() []Need {
 	return append(needs, f.Depends...)
 }
 
-// Clone copies the function so deep that its slices may be changed.
+// Clone returns a copy whose slices may be changed.
 func (f *Function) Clone() *Function {
 	c := *f
 	c.Args, c.Body, c.Config, c.Depends = slices.Clone(f.Args), slices.Clone(f.Body), slices.Clone(f.Config), slices.Clone(f.Depends)

@@ -6,8 +6,7 @@ import (
 	"datapunk/types"
 )
 
-// PartitionDef is how a partitioned table's rows are spread over its partitions. The table's own
-// storage stays empty.
+// PartitionDef is the partition key and strategy of a partitioned table. Such a table's own storage stays empty.
 type PartitionDef struct {
 	Strategy byte           `json:"strategy"` // 'r' RANGE, 'l' LIST, 'h' HASH
 	Keys     []PartitionKey `json:"keys"`
@@ -15,37 +14,37 @@ type PartitionDef struct {
 
 // PartitionKey is a column of the partition key, or an expression.
 type PartitionKey struct {
-	Column      int16     `json:"column,omitempty"` // 0: Expr
+	Column      int16     `json:"column,omitempty"` // 0 if the key is Expr
 	Expr        string    `json:"expr,omitempty"`
 	Type        types.OID `json:"type"`
 	Collation   types.OID `json:"collation,omitempty"`
 	OpClass     types.OID `json:"opclass"`
-	OpClassName string    `json:"opclassname,omitempty"` // of one that is not the type's default
-	As          types.OID `json:"as,omitempty"`          // as of IndexKey
-	Hash        types.OID `json:"hash,omitempty"`        // of HASH: the function of a user's class
+	OpClassName string    `json:"opclassname,omitempty"` // set only for a non-default operator class
+	As          types.OID `json:"as,omitempty"`          // see IndexKey.As
+	Hash        types.OID `json:"hash,omitempty"`        // for HASH: the hash function of a user-defined operator class
 }
 
-// PartitionBound says which rows of its parent a partition holds.
+// PartitionBound defines which rows of its parent a partition holds.
 type PartitionBound struct {
 	Default   bool    `json:"default,omitempty"`
-	Values    []Datum `json:"values,omitempty"` // IN, of LIST
-	From      []Datum `json:"from,omitempty"`   // of RANGE, one for each key column
+	Values    []Datum `json:"values,omitempty"` // for LIST
+	From      []Datum `json:"from,omitempty"`   // for RANGE, one for each key column
 	To        []Datum `json:"to,omitempty"`
-	Modulus   int32   `json:"modulus,omitempty"` // of HASH
+	Modulus   int32   `json:"modulus,omitempty"` // for HASH
 	Remainder int32   `json:"remainder,omitempty"`
 }
 
-// Datum is a value as vector.AppendDatum writes it, or what is beyond all values.
+// Datum is a value in a partition bound, encoded by vector.AppendDatum, or NULL, MINVALUE or MAXVALUE.
 type Datum struct {
 	Value []byte `json:"value,omitempty"`
 	Null  bool   `json:"null,omitempty"`
 	Edge  int8   `json:"edge,omitempty"` // -1 MINVALUE, 1 MAXVALUE
 }
 
-// Lineage finds relations, as a catalog snapshot does.
+// Lineage looks up relations by OID. A catalog snapshot implements it.
 type Lineage interface{ Relation(types.OID) *Relation }
 
-// Family lists a table and all that inherit from it, each once, parents before their children.
+// Family returns the inheritance tree of a table: the table and all its descendants, each once, parents before their children.
 func (r *Relation) Family(c Lineage) []*Relation {
 	list := []*Relation{r}
 	if len(r.Children) == 0 {
@@ -63,7 +62,7 @@ func (r *Relation) Family(c Lineage) []*Relation {
 	return list
 }
 
-// Heirs are the children of a table, and the partition that is leaving it.
+// Heirs returns the children of a table, including a partition whose detach is pending.
 func (r *Relation) Heirs() []types.OID {
 	if r.Leaving == 0 || slices.Contains(r.Children, r.Leaving) {
 		return r.Children
@@ -71,7 +70,7 @@ func (r *Relation) Heirs() []types.OID {
 	return append(slices.Clip(r.Children), r.Leaving)
 }
 
-// Disown takes one of the heirs off a copy of the table.
+// Disown removes a child, or the partition whose detach is pending. r must be a Clone.
 func (r *Relation) Disown(heir types.OID) {
 	r.Children = slices.DeleteFunc(r.Children, func(oid types.OID) bool { return oid == heir })
 	if r.Leaving == heir {
@@ -79,7 +78,7 @@ func (r *Relation) Disown(heir types.OID) {
 	}
 }
 
-// Leaves tells a partition whose DETACH … CONCURRENTLY has begun and is not complete.
+// Leaves reports whether r is a partition whose DETACH CONCURRENTLY has begun but not finished.
 func (r *Relation) Leaves(c Lineage) bool {
 	if r.Bound == nil {
 		return false
@@ -88,16 +87,16 @@ func (r *Relation) Leaves(c Lineage) bool {
 	return parent != nil && parent.Leaving == r.OID
 }
 
-// TempOfOther tells a temporary relation that is not in a session's schema for those. Its rows are
-// nobody else's, also where it inherits from a table that all have.
+// TempOfOther reports whether r is a temporary relation of another session, given the caller's temporary schema. Its rows are
+// private even if it inherits from a permanent table.
 func (r *Relation) TempOfOther(own types.OID) bool { return r.Persistence == Temp && r.Schema != own }
 
-// Partitions are the tables of a family that hold rows: all but the partitioned ones.
+// Partitions returns the tables of r's inheritance tree that hold rows, that is, all but the partitioned ones.
 func (r *Relation) Partitions(c Lineage) []*Relation {
 	return slices.DeleteFunc(r.Family(c), func(m *Relation) bool { return m.Partition != nil })
 }
 
-// Root is the topmost partitioned table above a partition, or the table itself.
+// Root returns the topmost partitioned table above a partition, or r itself if it is not a partition.
 func (r *Relation) Root(c Lineage) *Relation {
 	for r.Bound != nil {
 		parent := c.Relation(r.Parents[0])

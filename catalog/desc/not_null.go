@@ -14,7 +14,7 @@ type NotNullDef struct {
 	// NotValid says that older rows may have nulls. Column.NotNull is then false, so that only writers heed the constraint.
 	NotValid  bool `json:"notvalid,omitempty"`
 	NoInherit bool `json:"noinherit,omitempty"`
-	Foreign   bool `json:"foreign,omitempty"` // it is only inherited, provided that a parent still has it
+	Foreign   bool `json:"foreign,omitempty"` // only inherited, provided that a parent still has it
 }
 
 // RejectsNull reports whether a column has a NOT NULL constraint, valid or not.
@@ -28,7 +28,7 @@ type NotNull struct {
 	NotNullDef
 	Name      string
 	Column    int16
-	Inherited int16 // from how many parents
+	Inherited int16 // number of parents from which it is inherited
 }
 
 // NotNulls lists the NOT NULL constraints of a table by column.

@@ -1,8 +1,8 @@
-// Package desc is the catalog's descriptors: what a database, schema, relation,
-// type or role is. They are plain immutable data; a change makes a new one.
+// Package desc defines the catalog's descriptors: the definitions of databases, schemas, relations, types, roles and all other
+// objects. Each implements Object. A published descriptor is immutable; DDL changes a copy and stores that.
 //
-// A descriptor is stored as JSON under its class and OID (docs/format/catalog.md):
-// few, small, and readable by every later version, which adds fields only.
+// A descriptor is stored as JSON under its class and OID (docs/format/catalog.md). Later releases only add fields, so they can
+// read every earlier descriptor.
 package desc
 
 import (
@@ -13,15 +13,15 @@ import (
 	"datapunk/types/collate"
 )
 
-// ID names any catalog object: the OID of the catalog it is a row of (its
-// class), its own OID, and for a column its number (pg_depend's three columns).
+// ID identifies a catalog object as pg_depend does: by its class (the OID of the system catalog that lists it), its own OID
+// and, for a column, the column number.
 type ID struct {
 	Class types.OID `json:"c"`
 	OID   types.OID `json:"o"`
 	Sub   int16     `json:"s,omitempty"`
 }
 
-// The classes: OIDs of the catalogs themselves.
+// The classes. Each is the OID of a system catalog.
 const (
 	ClassType       types.OID = 1247
 	ClassAttribute  types.OID = 1249
@@ -45,14 +45,14 @@ const (
 	ClassSettings   types.OID = 2964
 	ClassLanguage   types.OID = 2612
 	ClassStatistics types.OID = 2619
-	// Of the following all rows are facts.
+	// The built-in objects of the following classes come from the embedded tables (facts/*.tsv).
 	ClassAccessMethod types.OID = 2601
 	ClassConversion   types.OID = 2607
 	ClassTSConfig     types.OID = 3602
 	ClassTSDictionary types.OID = 3600
 	ClassTSParser     types.OID = 3601
 	ClassTSTemplate   types.OID = 3764
-	// ClassLargeObject is pg_largeobject: of the objects and, as a table, of their pages.
+	// ClassLargeObject is pg_largeobject. It is both the class of large objects and the table of their pages.
 	ClassLargeObject types.OID = 2613
 	// LargeObjectHeads is pg_largeobject_metadata.
 	LargeObjectHeads types.OID = 2995
@@ -62,12 +62,12 @@ const (
 	ClassParameter types.OID = 6243
 	// ClassDefaultGrants is pg_default_acl.
 	ClassDefaultGrants types.OID = 826
-	// ClassSharedComment stands for the comments on roles, databases and tablespaces,
-	// which no database holds; ClassComment for the others.
+	// ClassSharedComment is the class of comments on roles, databases and tablespaces, which belong to no database. All other
+	// comments have ClassComment.
 	ClassSharedComment types.OID = 2396
 )
 
-// The tablespaces: everything is in the first, but what all databases share.
+// The built-in tablespaces: pg_default, and pg_global for shared objects.
 const (
 	DefaultSpace types.OID = 1663
 	GlobalSpace  types.OID = 1664
@@ -79,41 +79,42 @@ const FirstUser = types.FirstUser
 // Object is any descriptor.
 type Object interface {
 	ID() ID
-	// Name is what a lookup finds it by, in its namespace; "" is never looked up.
+	// Lookup returns the key under which the object is found by name. An object with an empty name cannot be looked up.
 	Lookup() Lookup
-	// Needs lists what the object depends on.
+	// Needs returns the object's dependencies.
 	Needs() []Need
 }
 
-// Lookup is a name within a namespace (a schema's OID; 0 where names are
-// global). Space tells apart what may share a name: relations and types do not.
+// Lookup is the key for finding an object by name. Namespace is usually a schema's OID, and 0 for global names. Objects of
+// different classes have different keys.
 type Lookup struct {
 	Class     types.OID
 	Namespace types.OID
 	Name      string
 }
 
-// Need is one dependency (a row of pg_depend).
+// Need is a dependency on another object (a row of pg_depend).
 type Need struct {
 	On   ID       `json:"on"`
 	Kind NeedKind `json:"k,omitempty"` // 0 is Normal
-	// Sub is the column of this object that needs it, 0 the whole.
+	// Sub is the column of the dependent object that has the dependency, or 0 for the whole object.
 	Sub int16 `json:"s,omitempty"`
 }
 
 // NeedKind is pg_depend.deptype.
 type NeedKind byte
 
-// The kinds: a normal need stops DROP RESTRICT; an automatic or internal one goes along.
+// The kinds of dependency. A normal one makes DROP RESTRICT fail. With an automatic or internal one, the dependent object is
+// dropped too.
 const (
 	Normal    NeedKind = 'n'
 	Automatic NeedKind = 'a'
 	Internal  NeedKind = 'i'
-	Member    NeedKind = 'e' // of an extension, which is as internal
-	Follows   NeedKind = 'x' // DEPENDS ON EXTENSION, which is as automatic
+	Member    NeedKind = 'e' // member of an extension; behaves like Internal
+	Follows   NeedKind = 'x' // DEPENDS ON EXTENSION; behaves like Automatic
 )
 
-// Deptype is the letter pg_depend shows.
+// Deptype returns the letter that pg_depend shows.
 func (n Need) Deptype() NeedKind {
 	if n.Kind == 0 {
 		return Normal
@@ -121,8 +122,8 @@ func (n Need) Deptype() NeedKind {
 	return n.Kind
 }
 
-// Grant is one aclitem: what Grantor gave Grantee (0 is PUBLIC). Privileges and
-// Options are sets of Privilege.
+// Grant is an ACL entry (aclitem): the privileges that Grantor has granted to Grantee, which is 0 for PUBLIC. Options are the
+// privileges held WITH GRANT OPTION.
 type Grant struct {
 	Grantee    types.OID `json:"to"`
 	Grantor    types.OID `json:"by"`
@@ -152,7 +153,7 @@ const (
 	Maintain
 )
 
-// PrivilegeLetters has the letter of each privilege at its bit.
+// PrivilegeLetters has each privilege's aclitem letter at the position of its bit.
 const PrivilegeLetters = "arwdDxtXUCTcsAm"
 
 // Role is a role (pg_authid), with its memberships.
@@ -171,9 +172,11 @@ type Role struct {
 	ValidUntil  *int64       `json:"until,omitempty"`     // µs since 2000-01-01
 	MemberOf    []Membership `json:"memberof,omitempty"`
 	Config      []string     `json:"config,omitempty"` // name=value, in every database
-	// AllConfig is name=value for all roles in every database. Only the first superuser has it, who cannot be dropped.
+	// AllConfig has the name=value settings of ALTER ROLE ALL. It is stored in the bootstrap superuser, which cannot be
+	// dropped.
 	AllConfig []string `json:"allconfig,omitempty"`
-	// PasswordsRequired, also of the first superuser only, ends trust for TCP connections on nodes without a pg_hba.conf.
+	// PasswordsRequired, also stored only in the bootstrap superuser, disables trust authentication for TCP connections on
+	// nodes without a pg_hba.conf.
 	PasswordsRequired bool `json:"passwordsrequired,omitempty"`
 	// Disabled is set while a role that had LOGIN lacks it. That distinguishes a locked account from a group role.
 	Disabled bool `json:"disabled,omitempty"`
@@ -192,10 +195,10 @@ type Database struct {
 	Collate    string              `json:"collate"`
 	Ctype      string              `json:"ctype"`
 	Builtin    string              `json:"builtin,omitempty"` // the locale, if the provider is builtin
-	Grants     []Grant             `json:"acl"`               // null: the default
+	Grants     []Grant             `json:"acl"`               // nil means the default privileges
 	Config     []string            `json:"config,omitempty"`
 	RoleConfig map[string][]string `json:"roleconfig,omitempty"` // by role OID in decimal
-	Space      types.OID           `json:"space,omitempty"`      // its tablespace, 0: pg_default
+	Space      types.OID           `json:"space,omitempty"`      // default tablespace; 0 means pg_default
 	// Root is set in a branch. It is the database whose name, with a slash, begins the branch's.
 	Root types.OID `json:"root,omitempty"`
 	// ASCIICase makes the libc locales C and POSIX change the case of ASCII letters only, and selects PostgreSQL's
@@ -220,19 +223,19 @@ type Schema struct {
 	Name   string    `json:"name"`
 	Owner  types.OID `json:"owner"`
 	Grants []Grant   `json:"acl"`
-	Temp   bool      `json:"temp,omitempty"` // a session's own
+	Temp   bool      `json:"temp,omitempty"` // a session's temporary schema
 }
 
 // Comment is the text of COMMENT ON, and the security labels of the same object. Text is empty if there is no comment.
 type Comment struct {
 	On   ID     `json:"on"`
 	Text string `json:"text"`
-	// Labels are by provider.
+	// Labels maps each provider to its label.
 	Labels map[string]string `json:"labels,omitempty"`
 }
 
-// DefaultGrants are the privileges that a role's new objects of a class get: in any schema
-// instead of the usual ones, in a certain one (Schema) besides.
+// DefaultGrants is an entry of ALTER DEFAULT PRIVILEGES, for a role's new objects of one class. If Schema is 0 it replaces the
+// built-in defaults. Otherwise it adds to them in that schema.
 type DefaultGrants struct {
 	OID    types.OID `json:"oid"`
 	Role   types.OID `json:"role"`
@@ -241,18 +244,18 @@ type DefaultGrants struct {
 	Grants []Grant   `json:"acl"`
 }
 
-// ID names the entry.
+// ID implements Object.
 func (g *DefaultGrants) ID() ID { return ID{Class: ClassDefaultGrants, OID: g.OID} }
 
-// Lookup is whose objects of which class the entry is about.
+// Lookup identifies the entry by role, schema and class.
 func (g *DefaultGrants) Lookup() Lookup { return DefaultGrantsOf(g.Role, g.Schema, g.Class) }
 
-// DefaultGrantsOf is by what an entry is found.
+// DefaultGrantsOf returns the lookup key of a DefaultGrants entry.
 func DefaultGrantsOf(role, schema types.OID, class byte) Lookup {
 	return Lookup{Class: ClassDefaultGrants, Namespace: schema, Name: string(class) + strconv.FormatUint(uint64(role), 10)}
 }
 
-// Needs is the schema, with which the entry goes.
+// Needs returns the schema. Dropping it drops the entry.
 func (g *DefaultGrants) Needs() []Need {
 	if g.Schema == 0 {
 		return nil
@@ -260,37 +263,38 @@ func (g *DefaultGrants) Needs() []Need {
 	return []Need{{On: ID{Class: ClassSchema, OID: g.Schema}, Kind: Automatic}}
 }
 
-// ObjectGrants are the privileges on an object that is no descriptor: a function, type or
-// language of the system's own.
+// ObjectGrants is an ACL that is stored apart from its object, such as that of a function, type or language. Built-in objects
+// have no descriptor that could hold it.
 type ObjectGrants struct {
 	On     ID      `json:"on"`
 	Grants []Grant `json:"acl"`
-	// Owner is whom a function of the system's own was given to, or 0.
+	// Owner is the role to which a built-in function was reassigned, or 0.
 	Owner types.OID `json:"owner,omitempty"`
 }
 
-// Parameter is the privileges on a setting (pg_parameter_acl), of all databases. One with the usual ones has none.
+// Parameter is the ACL of a setting (pg_parameter_acl), shared by all databases. A setting with the default privileges has no
+// Parameter.
 type Parameter struct {
 	OID    types.OID `json:"oid"`
 	Name   string    `json:"name"` // in lower case
 	Grants []Grant   `json:"acl"`
 }
 
-// ID names the setting's privileges.
+// ID implements Object.
 func (p *Parameter) ID() ID { return ID{Class: ClassParameter, OID: p.OID} }
 
-// Lookup is the setting's name.
+// Lookup returns the setting's name.
 func (p *Parameter) Lookup() Lookup { return Lookup{Class: ClassParameter, Name: p.Name} }
 
-// Needs is empty.
+// Needs returns nil.
 func (p *Parameter) Needs() []Need { return nil }
 
 const classInitPrivs types.OID = 3394
 
-// GrantsClass is the class of the ObjectGrants on objects of a class.
+// GrantsClass returns the class under which ObjectGrants on objects of the given class are stored.
 func GrantsClass(class types.OID) types.OID { return classInitPrivs<<16 | class }
 
-// GrantedClass is the class that a class of ObjectGrants is about, or 0.
+// GrantedClass is the inverse of GrantsClass. It returns 0 for any other class.
 func GrantedClass(class types.OID) types.OID {
 	if class>>16 == classInitPrivs {
 		return class & 0xffff
@@ -298,54 +302,54 @@ func GrantedClass(class types.OID) types.OID {
 	return 0
 }
 
-// ID is the object's, in a class of its own.
+// ID returns the OID of the target object, in the class that GrantsClass returns.
 func (g *ObjectGrants) ID() ID { return ID{Class: GrantsClass(g.On.Class), OID: g.On.OID} }
 
-// Lookup is empty: they are found by what they are on.
+// Lookup returns an empty key, since ObjectGrants are found by their target.
 func (g *ObjectGrants) Lookup() Lookup { return Lookup{} }
 
-// Needs is empty: the objects stay.
+// Needs returns nil: no dependency on the target is recorded.
 func (g *ObjectGrants) Needs() []Need { return nil }
 
-// ID names the role.
+// ID implements Object.
 func (r *Role) ID() ID { return ID{Class: ClassRole, OID: r.OID} }
 
-// Lookup is the role's name.
+// Lookup returns the role's name.
 func (r *Role) Lookup() Lookup { return Lookup{Class: ClassRole, Name: r.Name} }
 
-// Needs is empty: owners are found through the objects they own.
+// Needs returns nil. References to roles, such as ownership, are found through RolesOf instead.
 func (r *Role) Needs() []Need { return nil }
 
-// ID names the database.
+// ID implements Object.
 func (d *Database) ID() ID { return ID{Class: ClassDatabase, OID: d.OID} }
 
-// Lookup is the database's name.
+// Lookup returns the database's name.
 func (d *Database) Lookup() Lookup { return Lookup{Class: ClassDatabase, Name: d.Name} }
 
-// Needs is empty; see Role.Needs.
+// Needs returns nil; see Role.Needs.
 func (d *Database) Needs() []Need { return nil }
 
-// ID names the schema.
+// ID implements Object.
 func (s *Schema) ID() ID { return ID{Class: ClassSchema, OID: s.OID} }
 
-// Lookup is the schema's name.
+// Lookup returns the schema's name.
 func (s *Schema) Lookup() Lookup { return Lookup{Class: ClassSchema, Name: s.Name} }
 
-// Needs is empty; see Role.Needs.
+// Needs returns nil; see Role.Needs.
 func (s *Schema) Needs() []Need { return nil }
 
-// ID is the commented object's, in a class of comments of its own.
+// ID returns CommentID of the commented object.
 func (c *Comment) ID() ID { return CommentID(c.On) }
 
-// CommentID is the ID that the comment on an object has.
+// CommentID returns the ID of the comment on an object.
 func CommentID(on ID) ID { return ID{Class: ClassComment<<16 | on.Class, OID: on.OID, Sub: on.Sub} }
 
-// SharesComments tells the classes whose comments are in pg_shdescription, not in pg_description.
+// SharesComments reports whether comments on objects of a class are in pg_shdescription rather than pg_description.
 func SharesComments(class types.OID) bool {
 	return class == ClassRole || class == ClassDatabase || class == ClassTablespace
 }
 
-// CommentedClass is the class that a class of comments is about, or 0.
+// CommentedClass returns the class of the commented objects for a class of comments, and 0 for any other class.
 func CommentedClass(class types.OID) types.OID {
 	if class>>16 == ClassComment {
 		return class & 0xffff
@@ -353,14 +357,13 @@ func CommentedClass(class types.OID) types.OID {
 	return 0
 }
 
-// Lookup names the comment by what it is on.
+// Lookup returns an empty key, since a comment is found by its target.
 func (c *Comment) Lookup() Lookup { return Lookup{} }
 
-// Needs makes the comment vanish with its object.
+// Needs returns an automatic dependency, so the comment is dropped with its object.
 func (c *Comment) Needs() []Need { return []Need{{On: c.On, Kind: Automatic}} }
 
-// The objects with fixed OIDs: the databases that a new node has, as PostgreSQL's,
-// and its superuser.
+// The fixed OIDs of template1, template0, postgres and the bootstrap superuser, as in PostgreSQL.
 const (
 	TemplateDatabase types.OID = 1
 	EmptyDatabase    types.OID = 4

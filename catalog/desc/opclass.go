@@ -2,56 +2,57 @@ package desc
 
 import "datapunk/types"
 
-// OperatorFamily is a user's operator family (pg_opfamily), with the members that belong to none of its classes.
+// OperatorFamily is a user-defined operator family (pg_opfamily), with its loose members: those that belong to none of its
+// classes.
 type OperatorFamily struct {
 	OID       types.OID      `json:"oid"`
 	Name      string         `json:"name"`
 	Schema    types.OID      `json:"schema"`
 	Owner     types.OID      `json:"owner"`
 	Method    string         `json:"method"`
-	MethodOID types.OID      `json:"methodoid,omitempty"` // of a family whose method is an extension's (index/custom)
+	MethodOID types.OID      `json:"methodoid,omitempty"` // set if an extension provides the method (index/custom)
 	Operators []FamilyMember `json:"operators,omitempty"`
 	Functions []FamilyMember `json:"functions,omitempty"`
 }
 
-// OperatorClass is a user's operator class (pg_opclass), with the members that it brings into its family.
+// OperatorClass is a user-defined operator class (pg_opclass), with the members that it adds to its family.
 type OperatorClass struct {
 	OperatorFamily
 	Family  types.OID `json:"family"`
 	Input   types.OID `json:"input"`
-	Key     types.OID `json:"key,omitempty"` // kept in the index, if another type
+	Key     types.OID `json:"key,omitempty"` // the type stored in the index, if it differs from Input
 	Default bool      `json:"default,omitempty"`
 }
 
 // FamilyMember is an operator or function of an access method (pg_amop, pg_amproc).
 type FamilyMember struct {
 	OID         types.OID `json:"oid"`
-	Number      int16     `json:"number"` // strategy, or which support function
+	Number      int16     `json:"number"` // strategy or support function number
 	Object      types.OID `json:"object"`
 	Left, Right types.OID
 	Order       types.OID `json:"order,omitempty"` // FOR ORDER BY: the btree family of the result
 }
 
-// ID names the family.
+// ID implements Object.
 func (f *OperatorFamily) ID() ID { return ID{Class: ClassOpFamily, OID: f.OID} }
 
-// ID names the class.
+// ID implements Object.
 func (c *OperatorClass) ID() ID { return ID{Class: ClassOpClass, OID: c.OID} }
 
-// Lookup is the name with the method.
+// Lookup identifies the family by schema, access method and name.
 func (f *OperatorFamily) Lookup() Lookup {
 	return MethodsOwn(ClassOpFamily, f.Method, f.Schema, f.Name)
 }
 
-// Lookup is the name with the method.
+// Lookup identifies the class by schema, access method and name.
 func (c *OperatorClass) Lookup() Lookup { return MethodsOwn(ClassOpClass, c.Method, c.Schema, c.Name) }
 
-// MethodsOwn is by what an operator class or family is found.
+// MethodsOwn returns the lookup key of an operator class or family.
 func MethodsOwn(class types.OID, method string, schema types.OID, name string) Lookup {
 	return Lookup{Class: class, Namespace: schema, Name: method + " " + name}
 }
 
-// Needs lists the schema and what its members are.
+// Needs returns the schema, an extension's access method, and the operators and functions of the members.
 func (f *OperatorFamily) Needs() []Need {
 	needs := []Need{{On: ID{Class: ClassSchema, OID: f.Schema}}}
 	if f.MethodOID != 0 {
@@ -70,7 +71,7 @@ func (f *OperatorFamily) Needs() []Need {
 	return needs
 }
 
-// Needs lists the family and the type too.
+// Needs adds the family and the types to the dependencies of the embedded OperatorFamily.
 func (c *OperatorClass) Needs() []Need {
 	needs := appendUsers(c.OperatorFamily.Needs(), ClassType, c.Input, c.Key)
 	if c.Family >= FirstUser {
@@ -79,7 +80,7 @@ func (c *OperatorClass) Needs() []Need {
 	return needs
 }
 
-// FunctionFor is the support function of a number that a family has for a type beside its classes, 0 if there is none.
+// FunctionFor returns the family's loose support function with the given number for type t, or 0.
 func (f *OperatorFamily) FunctionFor(number int16, t types.OID) types.OID {
 	for _, m := range f.Functions {
 		if m.Number == number && m.Left == t && m.Right == t {
@@ -89,7 +90,7 @@ func (f *OperatorFamily) FunctionFor(number int16, t types.OID) types.OID {
 	return 0
 }
 
-// Function is the support function of a number for the class's own type, 0 if there is none.
+// Function returns the class's support function with the given number, or 0.
 func (c *OperatorClass) Function(number int16) types.OID {
 	for _, m := range c.Functions {
 		if m.Number == number {

@@ -6,8 +6,8 @@ import (
 	"datapunk/types"
 )
 
-// Operator is a user's operator (pg_operator). One without a function is a shell: another
-// named it as its commutator or negator.
+// Operator is a user-defined operator (pg_operator). One without a function is a shell, created because another operator named
+// it as its commutator or negator.
 type Operator struct {
 	OID        types.OID `json:"oid"`
 	Name       string    `json:"name"`
@@ -25,26 +25,26 @@ type Operator struct {
 	Merges     bool      `json:"merges,omitempty"`
 }
 
-// ID names the operator.
+// ID implements Object.
 func (o *Operator) ID() ID { return ID{Class: ClassOperator, OID: o.OID} }
 
-// Lookup is the name with the types of the operands.
+// Lookup identifies the operator by name and operand types.
 func (o *Operator) Lookup() Lookup { return OperatorNamed(o.Schema, o.Name, o.Left, o.Right) }
 
-// OperatorNamed is by what an operator is found.
+// OperatorNamed returns the lookup key of an operator.
 func OperatorNamed(schema types.OID, name string, left, right types.OID) Lookup {
 	operands := strconv.FormatUint(uint64(left), 10) + "," + strconv.FormatUint(uint64(right), 10)
 	return Lookup{Class: ClassOperator, Namespace: schema, Name: name + "(" + operands + ")"}
 }
 
-// Needs lists the schema, the types and the functions.
+// Needs returns the schema, the types and the functions.
 func (o *Operator) Needs() []Need {
 	needs := []Need{{On: ID{Class: ClassSchema, OID: o.Schema}}}
 	needs = appendUsers(needs, ClassType, o.Left, o.Right, o.Result)
 	return appendUsers(needs, ClassProc, o.Func, o.Restrict, o.Join)
 }
 
-// appendUsers adds the needs of users' objects, each once.
+// appendUsers appends a dependency on each distinct user-defined object in list.
 func appendUsers(needs []Need, class types.OID, list ...types.OID) []Need {
 next:
 	for i, oid := range list {
@@ -61,7 +61,7 @@ next:
 	return needs
 }
 
-// Cast is a user's cast (pg_cast).
+// Cast is a user-defined cast (pg_cast).
 type Cast struct {
 	OID     types.OID         `json:"oid"`
 	Source  types.OID         `json:"source"`
@@ -71,18 +71,18 @@ type Cast struct {
 	Method  types.CastMethod  `json:"method"`
 }
 
-// ID names the cast.
+// ID implements Object.
 func (c *Cast) ID() ID { return ID{Class: ClassCast, OID: c.OID} }
 
-// Lookup is the two types.
+// Lookup identifies the cast by its source and target types.
 func (c *Cast) Lookup() Lookup { return CastBetween(c.Source, c.Target) }
 
-// CastBetween is by what a cast is found.
+// CastBetween returns the lookup key of a cast.
 func CastBetween(source, target types.OID) Lookup {
 	return Lookup{Class: ClassCast, Namespace: source, Name: strconv.FormatUint(uint64(target), 10)}
 }
 
-// Needs lists the types and the function.
+// Needs returns the types and the function.
 func (c *Cast) Needs() []Need {
 	return appendUsers(appendUsers(nil, ClassType, c.Source, c.Target), ClassProc, c.Func)
 }

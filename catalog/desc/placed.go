@@ -2,7 +2,7 @@ package desc
 
 import "datapunk/types"
 
-// Placed is what objects have in common that lie in a schema and belong to a role.
+// Placed has the fields common to objects that belong to a schema and have an owner.
 type Placed struct {
 	OID    types.OID `json:"oid"`
 	Name   string    `json:"name"`
@@ -10,16 +10,16 @@ type Placed struct {
 	Owner  types.OID `json:"owner"`
 }
 
-// PlacedObject is one of them.
+// PlacedObject is a descriptor that embeds Placed.
 type PlacedObject interface {
 	Object
-	// Place is the part of the descriptor that all have.
+	// Place returns the common fields.
 	Place() *Placed
-	// Duplicate makes a descriptor that may be changed.
+	// Duplicate returns a mutable copy.
 	Duplicate() PlacedObject
 }
 
-// Place is the object itself, as far as others are like it.
+// Place implements PlacedObject.
 func (p *Placed) Place() *Placed { return p }
 
 func (p *Placed) lookup(class types.OID) Lookup {

@@ -5,25 +5,25 @@ import "datapunk/types"
 // ClassEventTrigger is pg_event_trigger.
 const ClassEventTrigger types.OID = 3466
 
-// Plain is what objects have in common that lie in no schema and belong to a role.
+// Plain has the fields common to objects that have an owner but belong to no schema.
 type Plain struct {
 	OID   types.OID `json:"oid"`
 	Name  string    `json:"name"`
 	Owner types.OID `json:"owner"`
-	// Grants are those on a foreign-data wrapper or server; others have none.
+	// Grants is the ACL of a foreign-data wrapper or server, and nil for other objects.
 	Grants []Grant `json:"acl"`
 }
 
-// PlainObject is one of them.
+// PlainObject is a descriptor that embeds Plain.
 type PlainObject interface {
 	Object
-	// Common is the part of the descriptor that all have.
+	// Common returns the common fields.
 	Common() *Plain
-	// Copy makes a descriptor that may be changed.
+	// Copy returns a mutable copy.
 	Copy() PlainObject
 }
 
-// Common is the object itself, as far as others are like it.
+// Common implements PlainObject.
 func (p *Plain) Common() *Plain { return p }
 
 // EventTrigger calls a function when statements change the catalog (pg_event_trigger).
@@ -31,22 +31,22 @@ type EventTrigger struct {
 	Plain
 	Event    string    `json:"event"`
 	Function types.OID `json:"function"`
-	Enabled  byte      `json:"enabled,omitempty"` // as of TriggerDef
-	Tags     []string  `json:"tags,omitempty"`    // of the statements; none: of all
+	Enabled  byte      `json:"enabled,omitempty"` // see TriggerDef.Enabled
+	Tags     []string  `json:"tags,omitempty"`    // the command tags for which it fires; empty means all
 }
 
-// ID names the trigger.
+// ID implements Object.
 func (e *EventTrigger) ID() ID { return ID{Class: ClassEventTrigger, OID: e.OID} }
 
-// Lookup is the trigger's name.
+// Lookup returns the trigger's name.
 func (e *EventTrigger) Lookup() Lookup { return Lookup{Class: ClassEventTrigger, Name: e.Name} }
 
-// Needs is the function.
+// Needs returns the function.
 func (e *EventTrigger) Needs() []Need {
 	return []Need{{On: ID{Class: ClassProc, OID: e.Function}}}
 }
 
-// Copy makes a descriptor that may be changed.
+// Copy returns a mutable copy.
 func (e *EventTrigger) Copy() PlainObject {
 	c := *e
 	return &c

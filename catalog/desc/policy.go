@@ -10,16 +10,16 @@ import (
 // ClassPolicy is pg_policy.
 const ClassPolicy types.OID = 3256
 
-// Policy says which rows of its table some roles may see, and which they may write (PostgreSQL
-// manual, 5.8). It holds while the table's Secured is on.
+// Policy is a row security policy, which restricts the rows that some roles may read and write (PostgreSQL manual, 5.8). It
+// applies only while the table's Secured flag is set.
 type Policy struct {
 	OID         types.OID   `json:"oid"`
 	Name        string      `json:"name"`
 	Command     byte        `json:"command"`               // as in pg_policy: 'r' SELECT, 'a' INSERT, 'w' UPDATE, 'd' DELETE, '*' all
-	Restrictive bool        `json:"restrictive,omitempty"` // it holds besides the others, not instead of them
+	Restrictive bool        `json:"restrictive,omitempty"` // combined with the other policies by AND instead of OR
 	Roles       []types.OID `json:"roles"`                 // 0 is PUBLIC
-	Using       string      `json:"using,omitempty"`       // stored expression over NEW: of the rows there are
-	Check       string      `json:"check,omitempty"`       // of new rows; if there is none, Using
+	Using       string      `json:"using,omitempty"`       // stored expression over NEW, applied to existing rows
+	Check       string      `json:"check,omitempty"`       // applied to new rows; defaults to Using
 	Depends     []Need      `json:"needs,omitempty"`
 }
 
@@ -31,7 +31,7 @@ func (r *Relation) Policy(name string) *Policy {
 	return nil
 }
 
-// Dependent gives the parts of a relation that list what they need, the rules and the policies.
+// Dependent iterates over the relation's rules and policies, each with its own dependencies.
 func (r *Relation) Dependent() iter.Seq2[ID, []Need] {
 	return func(yield func(ID, []Need) bool) {
 		for i := range r.Rules {

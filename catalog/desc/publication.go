@@ -13,27 +13,27 @@ const (
 	ClassPublicationSchema types.OID = 6237
 )
 
-// Publication is a set of tables whose changes others may follow (pg_publication).
+// Publication is a set of tables whose changes are published for logical replication (pg_publication).
 type Publication struct {
 	Plain
 	AllTables bool `json:"alltables,omitempty"`
-	// Without are the kinds of change that it leaves out: Insert, Update, Delete, Truncate.
+	// Without is the set of operations that are not published: Insert, Update, Delete, Truncate.
 	Without Privilege `json:"without,omitempty"`
-	ViaRoot bool      `json:"viaroot,omitempty"` // partitions are published as their table
+	ViaRoot bool      `json:"viaroot,omitempty"` // publish_via_partition_root
 	// Generated is publish_generated_columns = stored.
 	Generated bool `json:"generated,omitempty"`
 }
 
-// ID names the publication.
+// ID implements Object.
 func (p *Publication) ID() ID { return ID{Class: ClassPublication, OID: p.OID} }
 
-// Lookup is the publication's name.
+// Lookup returns the publication's name.
 func (p *Publication) Lookup() Lookup { return Lookup{Class: ClassPublication, Name: p.Name} }
 
-// Needs is empty: tables and schemas are parts of their own.
+// Needs returns nil. The published tables and schemas have descriptors of their own.
 func (p *Publication) Needs() []Need { return nil }
 
-// Copy makes a descriptor that may be changed.
+// Copy returns a mutable copy.
 func (p *Publication) Copy() PlainObject {
 	c := *p
 	return &c
@@ -44,20 +44,20 @@ type PublicationTable struct {
 	OID         types.OID `json:"oid"`
 	Publication types.OID `json:"publication"`
 	Relation    types.OID `json:"relation"`
-	Columns     []int16   `json:"columns,omitempty"` // in order; none: all
+	Columns     []int16   `json:"columns,omitempty"` // ascending; empty means all
 	Where       string    `json:"where,omitempty"`   // stored expression
-	Filter      []int16   `json:"filter,omitempty"`  // the columns that it mentions
+	Filter      []int16   `json:"filter,omitempty"`  // the columns that Where references
 }
 
-// ID names it.
+// ID implements Object.
 func (p *PublicationTable) ID() ID { return ID{Class: ClassPublicationTable, OID: p.OID} }
 
-// Lookup is by publication and table.
+// Lookup identifies the object by publication and table.
 func (p *PublicationTable) Lookup() Lookup {
 	return PublishedIn(ClassPublicationTable, p.Publication, p.Relation)
 }
 
-// Needs are publication and table, with which it goes, and the columns that it names.
+// Needs returns automatic dependencies on the publication and the table, and normal ones on the referenced columns.
 func (p *PublicationTable) Needs() []Need {
 	table := ID{Class: ClassRelation, OID: p.Relation}
 	needs := []Need{{On: ID{Class: ClassPublication, OID: p.Publication}, Kind: Automatic}, {On: table, Kind: Automatic}}
@@ -77,20 +77,20 @@ type PublicationSchema struct {
 	Schema      types.OID `json:"schema"`
 }
 
-// ID names it.
+// ID implements Object.
 func (p *PublicationSchema) ID() ID { return ID{Class: ClassPublicationSchema, OID: p.OID} }
 
-// Lookup is by publication and schema.
+// Lookup identifies the object by publication and schema.
 func (p *PublicationSchema) Lookup() Lookup {
 	return PublishedIn(ClassPublicationSchema, p.Publication, p.Schema)
 }
 
-// Needs are publication and schema, with which it goes.
+// Needs returns automatic dependencies on the publication and the schema.
 func (p *PublicationSchema) Needs() []Need {
 	return []Need{{On: ID{Class: ClassPublication, OID: p.Publication}, Kind: Automatic}, {On: ID{Class: ClassSchema, OID: p.Schema}, Kind: Automatic}}
 }
 
-// PublishedIn is by what a table or schema of a publication is found.
+// PublishedIn returns the lookup key of a publication's table or schema.
 func PublishedIn(class, publication, object types.OID) Lookup {
 	return Lookup{Class: class, Namespace: publication, Name: strconv.FormatUint(uint64(object), 10)}
 }

@@ -54,30 +54,30 @@ type Relation struct {
 	Uniques     []Unique        `json:"uniques,omitempty"`
 	ForeignKeys []ForeignKey    `json:"foreignkeys,omitempty"`
 	Indexes     []types.OID     `json:"indexes,omitempty"`    // of a table, in creation order
-	Triggers    []types.OID     `json:"triggers,omitempty"`   // user's, by name
+	Triggers    []types.OID     `json:"triggers,omitempty"`   // user-defined triggers, ordered by name
 	References  []types.OID     `json:"references,omitempty"` // tables whose foreign keys point here
-	Primary     types.OID       `json:"primary,omitempty"`    // the index by whose key rows are clustered, 0: by row id
-	Parents     []types.OID     `json:"parents,omitempty"`    // tables that it inherits from, in order; of a partition, one
-	Children    []types.OID     `json:"children,omitempty"`   // tables that inherit from it, in the order in which they came
-	Leaving     types.OID       `json:"leaving,omitempty"`    // the partition whose DETACH … CONCURRENTLY is not complete; it is not among Children
+	Primary     types.OID       `json:"primary,omitempty"`    // the index by whose key rows are stored; 0 means by row number
+	Parents     []types.OID     `json:"parents,omitempty"`    // in declaration order; a partition has exactly one
+	Children    []types.OID     `json:"children,omitempty"`   // in the order in which they were added
+	Leaving     types.OID       `json:"leaving,omitempty"`    // the partition whose DETACH CONCURRENTLY is pending; not in Children
 	Partition   *PartitionDef   `json:"partition,omitempty"`  // of a partitioned table
 	Bound       *PartitionBound `json:"bound,omitempty"`      // of a partition
 	Index       *IndexDef       `json:"index,omitempty"`
-	View        *ViewDef        `json:"view,omitempty"`  // of a materialized view too
-	Rules       []Rule          `json:"rules,omitempty"` // but for that of a view's own query
+	View        *ViewDef        `json:"view,omitempty"`  // of a view or materialized view
+	Rules       []Rule          `json:"rules,omitempty"` // excludes a view's own SELECT rule
 	Policies    []Policy        `json:"policies,omitempty"`
-	Secured     bool            `json:"secured,omitempty"` // ROW LEVEL SECURITY: the policies hold
-	Forced      bool            `json:"forced,omitempty"`  // for the owner too
+	Secured     bool            `json:"secured,omitempty"` // ENABLE ROW LEVEL SECURITY
+	Forced      bool            `json:"forced,omitempty"`  // FORCE ROW LEVEL SECURITY
 	Dataflow    *Dataflow       `json:"dataflow,omitempty"`
 	Sequence    *SequenceDef    `json:"sequence,omitempty"`
 	Method      types.OID       `json:"method,omitempty"`      // a user's access method, or 0; heap too if partitioned
-	Space       types.OID       `json:"space,omitempty"`       // its tablespace, 0: the database's
+	Space       types.OID       `json:"space,omitempty"`       // tablespace; 0 means the database's default
 	Source      *ForeignSource  `json:"source,omitempty"`      // of a foreign table
 	OnCommit    byte            `json:"oncommit,omitempty"`    // of a temporary table: 0 keep, 'd' delete rows, 'D' drop
 	Replica     byte            `json:"replica,omitempty"`     // relreplident, 0 is 'd'
 	Restoring   bool            `json:"restoring,omitempty"`   // while undrop writes its rows, which no publication sends
 	NoTriggers  bool            `json:"notriggers,omitempty"`  // DISABLE TRIGGER ALL: foreign keys are not checked
-	KeyTriggers []KeyTrigger    `json:"keytriggers,omitempty"` // the exceptions from that
+	KeyTriggers []KeyTrigger    `json:"keytriggers,omitempty"` // per-trigger overrides of NoTriggers
 	Options     []string        `json:"options,omitempty"`     // reloptions, name=value
 	Grants      []Grant         `json:"acl"`
 	System      []SystemGrants  `json:"sysacl,omitempty"` // on system columns
@@ -93,13 +93,13 @@ type Relation struct {
 	// OpaqueKeys says that older rows are still stored under the values of a dropped primary key. Primary is then 0, and a
 	// storage key only identifies its row (decision 088).
 	OpaqueKeys bool `json:"opaquekeys,omitempty"`
-	// Since is the commit that gave the relation its storage, Pending until then, if older
-	// versions of its rows are missing there; Before is where a table's are. They are kept
-	// in memory, since no snapshot outlives the server.
+	// Since is the commit timestamp at which the relation got its storage, if that storage lacks older row versions. It is
+	// Pending until the commit. Before is a table's previous storage, which has those versions. Neither is persisted, since no
+	// snapshot survives a restart.
 	Since  uint64  `json:"-"`
 	Before *Former `json:"-"`
-	// Left is the commit that took Leaving off the list, Pending until then. Older snapshots still see that partition. Any later
-	// change of the table ends this, since the partition does not follow it.
+	// Left is the commit timestamp at which Leaving was removed from Children, or Pending until the commit. Older snapshots
+	// still see that partition. Any later change to the table resets Left, since the change is not applied to the partition.
 	Left uint64 `json:"-"`
 	// Level is the compatibility level that added a system relation, or gave it this shape. Shapes are its descriptors at the later
 	// levels that changed it, in ascending order. They have its OID, and row types of their own.
@@ -109,23 +109,23 @@ type Relation struct {
 	original *Relation // see Original
 }
 
-// Pending is Since in the transaction that fills a storage.
+// Pending stands for the commit timestamp of the current transaction, which is not known yet.
 const Pending uint64 = math.MaxUint64
 
-// Former is a storage in which a table's rows were, with its own Since and Before.
+// Former is a storage that held a table's rows before a rewrite or truncation. Since and Before are as in Relation.
 type Former struct {
 	Storage uint32
 	Since   uint64
 	Before  *Former
 	// Copied says that the next storage began with the last rows of this one, in versions that every snapshot sees.
 	Copied bool
-	// Indexes has, if Copied, the storages in which the entries of the table's indexes were.
+	// Indexes maps each of the table's indexes to its storage at the time. It is set only if Copied is.
 	Indexes map[types.OID]uint32
 }
 
-// At is the table as a snapshot must read it: where its rows were at that time, in no
-// order and without indexes, if they have been written anew since. If they were only
-// copied it keeps the storage, which must be read through package executor/asof.
+// At returns the descriptor through which a snapshot must read the table. If the table was rewritten after the snapshot, the
+// result has the storage of that time, no primary key order and no indexes. If the rows were only copied, it keeps the current
+// storage, which must be read through package executor/asof.
 func (r *Relation) At(snapshot uint64) *Relation {
 	if r.Since <= snapshot || r.Since == Pending || r.Before == nil {
 		return r
@@ -164,7 +164,7 @@ func (r *Relation) EntriesAt(index types.OID, snapshot uint64) (storage uint32) 
 	return storage
 }
 
-// Column is one attribute. Its number is its place in Relation.Columns, from 1.
+// Column is an attribute of a relation. Its number is its 1-based position in Relation.Columns.
 type Column struct {
 	Name       string    `json:"name"`
 	Type       types.OID `json:"type"`
@@ -183,19 +183,20 @@ type Column struct {
 	// NotNullName is the name that the column's NOT NULL constraint was given, if any.
 	NotNullName string     `json:"notnullname,omitempty"`
 	NotNullDef  NotNullDef `json:"notnulldef,omitzero"`
-	// Missing is the value of rows older than the column, as a datum
-	// (vector.AppendDatum); HasMissing without bytes is null.
+	// Missing is the value of the column in rows written before it was added (attmissingval), encoded by vector.AppendDatum. If
+	// HasMissing is set and Missing is empty, that value is null.
 	Missing    []byte `json:"missing,omitempty"`
 	HasMissing bool   `json:"hasmissing,omitempty"`
 	Statistics *int16 `json:"stats,omitempty"`
 	Storage    byte   `json:"attstorage,omitempty"`
-	// Compression is 'p' or 'l' (pglz, lz4), and kept for who asks: this storage has its own.
+	// Compression is 'p' (pglz) or 'l' (lz4). It is only shown in the catalog, since the store does its own compression.
 	Compression byte     `json:"compression,omitempty"`
 	Options     []string `json:"options,omitempty"` // name=value
 	// ForWrapper are the options that a foreign-data wrapper reads (attfdwoptions).
 	ForWrapper []string `json:"forwrapper,omitempty"`
 	Grants     []Grant  `json:"acl,omitempty"`
-	// Inherited is from how many parents the column comes; Foreign: it is not defined here too.
+	// Inherited counts the parents from which the column is inherited. Foreign is set if it has no local definition as well
+	// (NOT attislocal).
 	Inherited int16 `json:"inherited,omitempty"`
 	Foreign   bool  `json:"foreign,omitempty"`
 	// Origin identifies the column across branches and renames, and Conversion is a digest of the expressions that have converted its
@@ -234,13 +235,13 @@ type Check struct {
 	Columns   []int16   `json:"columns,omitempty"`
 	NotValid  bool      `json:"notvalid,omitempty"`
 	NoInherit bool      `json:"noinherit,omitempty"`
-	Inherited int16     `json:"inherited,omitempty"` // as of a column
+	Inherited int16     `json:"inherited,omitempty"` // see Column.Inherited
 	Foreign   bool      `json:"foreign,omitempty"`
 	// NotEnforced implies NotValid, so whatever relies only on valid constraints ignores this one.
 	NotEnforced bool `json:"notenforced,omitempty"`
 }
 
-// Unique is a PRIMARY KEY, UNIQUE or EXCLUDE constraint, kept by an index.
+// Unique is a PRIMARY KEY, UNIQUE or EXCLUDE constraint, which an index enforces.
 type Unique struct {
 	OID        types.OID `json:"oid"`
 	Name       string    `json:"name"`
@@ -249,16 +250,16 @@ type Unique struct {
 	Deferrable bool      `json:"deferrable,omitempty"`
 	Deferred   bool      `json:"deferred,omitempty"`
 	Columns    []int16   `json:"columns"`
-	Parent     types.OID `json:"parent,omitempty"` // the constraint of the partitioned table that it is a part of
-	// Operators are those of EXCLUDE, one for each key: no two rows may have all of them true. Other
-	// constraints have none. Columns is then 0 for an expression.
+	Parent     types.OID `json:"parent,omitempty"` // the corresponding constraint of the partitioned table
+	// Operators has an exclusion constraint's operator for each key, and is nil for other constraints. Two rows conflict if all
+	// the operators return true. An expression key has column number 0.
 	Operators []types.OID `json:"operators,omitempty"`
 	// Period marks a PRIMARY KEY or UNIQUE constraint whose last column has WITHOUT OVERLAPS. It is kept as an exclusion constraint:
 	// it has Operators, and its index is neither Unique nor Primary.
 	Period bool `json:"period,omitempty"`
 }
 
-// TemporalKey returns the constraint WITHOUT OVERLAPS that an index keeps, or nil.
+// TemporalKey returns the WITHOUT OVERLAPS constraint that an index enforces, or nil.
 func (r *Relation) TemporalKey(index types.OID) *Unique {
 	if u := r.Excluding(index); u != nil && u.Period {
 		return u
@@ -266,7 +267,7 @@ func (r *Relation) TemporalKey(index types.OID) *Unique {
 	return nil
 }
 
-// Excluding is the EXCLUDE constraint that an index keeps, or nil.
+// Excluding returns the exclusion constraint that an index enforces, or nil.
 func (r *Relation) Excluding(index types.OID) *Unique {
 	for i := range r.Uniques {
 		if u := &r.Uniques[i]; u.Index == index && u.Operators != nil {
@@ -292,9 +293,10 @@ type ForeignKey struct {
 	Deferrable bool        `json:"deferrable,omitempty"`
 	Deferred   bool        `json:"deferred,omitempty"`
 	NotValid   bool        `json:"notvalid,omitempty"`
-	Parent     types.OID   `json:"parent,omitempty"` // as of Unique
-	// Guard: Target is a partition of what Parent, of the same table, points to. It keeps rows from
-	// going there; none that comes here is checked by it.
+	Parent     types.OID   `json:"parent,omitempty"` // see Unique.Parent
+	// Guard marks a constraint derived from Parent, a foreign key of the same table, for one partition (Target) of the
+	// referenced table. It only guards that partition's referenced rows against removal; new referencing rows are not checked
+	// against it.
 	Guard bool `json:"guard,omitempty"`
 	// NotEnforced implies NotValid, as for a Check.
 	NotEnforced bool `json:"notenforced,omitempty"`
@@ -302,7 +304,7 @@ type ForeignKey struct {
 	Period bool `json:"period,omitempty"`
 }
 
-// IndexDef is what makes a relation an index.
+// IndexDef is the definition of an index.
 type IndexDef struct {
 	Table      types.OID  `json:"table"`
 	Method     string     `json:"method"` // btree, hash, gist, gin, spgist, brin
@@ -315,14 +317,14 @@ type IndexDef struct {
 	Predicate  string     `json:"predicate,omitempty"`  // stored expression
 	Invalid    bool       `json:"invalid,omitempty"`    // being built, or failed
 	Unready    bool       `json:"unready,omitempty"`    // being built: writers remove entries from it and add none
-	// Unused and Idle are what a superuser wrote into pg_index: that the index is not valid, so that no plan has it, and
-	// that it is not ready. It is kept as before all the same, so that it may be made valid again.
+	// Unused and Idle record that a superuser has cleared indisvalid or indisready in pg_index. No plan uses an Unused index.
+	// Writers still maintain the index in both cases, so it can be marked valid again.
 	Unused    bool      `json:"unused,omitempty"`
 	Idle      bool      `json:"idle,omitempty"`
 	Clustered bool      `json:"clustered,omitempty"` // CLUSTER ON
 	Replica   bool      `json:"replica,omitempty"`
 	CollVer   string    `json:"collver,omitempty"` // version of the collation order in the keys
-	Parent    types.OID `json:"parent,omitempty"`  // the index of the partitioned table that it is a part of
+	Parent    types.OID `json:"parent,omitempty"`  // the corresponding index of the partitioned table
 	// BareKeys says that the index was built before its constraint made it deferrable. The keys of its older entries then do not end
 	// in the row key.
 	BareKeys bool `json:"barekeys,omitempty"`
@@ -343,33 +345,34 @@ func (x *IndexDef) HasDerivedKey() bool {
 
 // IndexKey is one key column: a column of the table, or an expression.
 type IndexKey struct {
-	Column    int16     `json:"column,omitempty"` // 0: Expr
+	Column    int16     `json:"column,omitempty"` // 0 if the key is Expr
 	Expr      string    `json:"expr,omitempty"`
 	Name      string    `json:"name"`
 	Type      types.OID `json:"type"`
 	Mod       int32     `json:"mod"`
 	Collation types.OID `json:"collation,omitempty"`
 	OpClass   types.OID `json:"opclass"`
-	// OpClassName is that of an operator class that is not the type's default.
+	// OpClassName is the name of the operator class, if that is not the type's default.
 	OpClassName string `json:"opclassname,omitempty"`
-	// Support is the function by which the operator class of an extension for gin or gist is known (types/term). For a ranked
-	// index it is the name that the class had when the index was created.
+	// Support names the function that identifies an extension's GIN or GiST operator class (types/term). For a ranked index it
+	// is the name that the class had when the index was created.
 	Support string `json:"support,omitempty"`
 	// Variant follows Support in the name of a class whose terms depend on LC_CTYPE (term.Variant).
 	Variant string `json:"variant,omitempty"`
-	// Space is so the one by which values are measured (types/extent).
+	// Space similarly names the function by which the class computes the extents of values (types/extent).
 	Space        string   `json:"space,omitempty"`
 	ClassOptions []string `json:"classoptions,omitempty"` // of the operator class, name=value
 	// Function is support function 1 of an operator class, if the stored key is derived by calling it (index/opclass).
 	Function types.OID `json:"function,omitempty"`
-	// As is the type as whose values the class orders those of the key, if that is another one.
+	// As is the type whose order the operator class applies to the key's values, if that differs from Type.
 	As         types.OID `json:"as,omitempty"`
 	Desc       bool      `json:"desc,omitempty"`
 	NullsFirst bool      `json:"nullsfirst,omitempty"`
-	Statistics *int16    `json:"stats,omitempty"` // as of Column
+	Statistics *int16    `json:"stats,omitempty"` // see Column.Statistics
 }
 
-// Class is by what the operator class is known that says how values are taken apart; "" is the type's default.
+// Class returns the identifier of the operator class that extracts index entries from values. It is "" for the type's default
+// class.
 func (k *IndexKey) Class() string {
 	if k.Support+k.Space != "" {
 		return k.Support + k.Variant + k.Space
@@ -377,7 +380,7 @@ func (k *IndexKey) Class() string {
 	return k.OpClassName
 }
 
-// Order is the collation in which the key's values lie: classes for patterns compare bytes.
+// Order returns the collation by which the key is sorted. The *_pattern_ops classes compare bytes.
 func (k *IndexKey) Order() types.OID {
 	const bytewise types.OID = 950 // "C"
 	if strings.HasSuffix(k.OpClassName, "_pattern_ops") {
@@ -392,46 +395,47 @@ type ViewDef struct {
 	RuleOID types.OID `json:"rule"`
 	Check   byte      `json:"check,omitempty"` // 'l' local, 'c' cascaded
 	Empty   bool      `json:"empty,omitempty"` // a materialized view WITH NO DATA
-	// Origins are the columns of relations that its own show unchanged. Views of older versions have none.
+	// Origins has, for each column of the view, the relation column that it passes through unchanged. Views from earlier
+	// releases have none.
 	Origins []ColumnOrigin `json:"origins,omitempty"`
 	// FixedLevel is the compatibility level at which a materialized view computes. It is nil if its query does not depend on that.
 	FixedLevel *compat.Level `json:"level,omitempty"`
 }
 
-// ColumnOrigin is a column of a relation; it is all 0 for a value that is computed.
+// ColumnOrigin identifies a column of a relation. It is zero for a computed value.
 type ColumnOrigin struct {
 	Relation types.OID `json:"rel,omitempty"`
 	Column   int16     `json:"col,omitempty"`
 }
 
-// Rule is what is done instead of a statement, or besides it (pg_rewrite).
+// Rule is a rewrite rule (pg_rewrite). Its actions run instead of a statement, or in addition to it.
 type Rule struct {
 	OID     types.OID    `json:"oid"`
 	Name    string       `json:"name"`
 	Event   byte         `json:"event"`             // as in pg_rewrite: '2' UPDATE, '3' INSERT, '4' DELETE
-	Instead bool         `json:"instead,omitempty"` // else besides
+	Instead bool         `json:"instead,omitempty"` // DO INSTEAD rather than DO ALSO
 	Enabled byte         `json:"enabled,omitempty"` // as in pg_rewrite; 0 is 'O'
 	Cond    string       `json:"cond,omitempty"`    // stored expression over OLD and NEW
-	Actions []RuleAction `json:"actions,omitempty"` // none: NOTHING
+	Actions []RuleAction `json:"actions,omitempty"` // empty for DO NOTHING
 	Depends []Need       `json:"needs,omitempty"`
 }
 
 // RuleAction is one statement of a rule.
 type RuleAction struct {
 	Query string `json:"query"` // stored query over OLD and NEW
-	// Rows: it is done for each of the old rows, even if it names no column of them by then.
+	// Rows is set if the action runs for each old row, even if it no longer references any of their columns.
 	Rows bool `json:"rows,omitempty"`
-	// Notify is what it is instead of a query: NOTIFY, once for the statement.
+	// Notify is set instead of Query for a NOTIFY action, which runs once for the statement.
 	Notify *Notification `json:"notify,omitempty"`
 }
 
-// Notification is what NOTIFY says.
+// Notification has the arguments of NOTIFY.
 type Notification struct {
 	Channel string `json:"channel"`
 	Payload string `json:"payload,omitempty"`
 }
 
-// SequenceDef is a sequence's parameters; its state is a cell.
+// SequenceDef has a sequence's parameters. Its current value is in a non-transactional cell of the store.
 type SequenceDef struct {
 	Type      types.OID `json:"type"`
 	Start     int64     `json:"start"`
@@ -442,15 +446,15 @@ type SequenceDef struct {
 	Cycle     bool      `json:"cycle,omitempty"`
 }
 
-// ID names the relation.
+// ID implements Object.
 func (r *Relation) ID() ID { return ID{Class: ClassRelation, OID: r.OID} }
 
-// Lookup is the relation's name in its schema.
+// Lookup returns the relation's name in its schema.
 func (r *Relation) Lookup() Lookup {
 	return Lookup{Class: ClassRelation, Namespace: r.Schema, Name: r.Name}
 }
 
-// Needs lists the schema, an index's table and what stored expressions mention.
+// Needs returns the schema, an index's table and what stored expressions mention.
 func (r *Relation) Needs() []Need {
 	needs := []Need{{On: ID{Class: ClassSchema, OID: r.Schema}}}
 	if r.Index != nil {
@@ -520,7 +524,7 @@ func (r *Relation) Needs() []Need {
 	return append(needs, r.Depends...)
 }
 
-// Column finds a live column by name; the number is from 1, 0 if there is none.
+// Column returns the named column and its 1-based number, or 0 and nil if there is none. It ignores dropped columns.
 func (r *Relation) Column(name string) (int16, *Column) {
 	for i := range r.Columns {
 		if c := &r.Columns[i]; c.Name == name && !c.Dropped {
@@ -530,7 +534,7 @@ func (r *Relation) Column(name string) (int16, *Column) {
 	return 0, nil
 }
 
-// NumbersIdentity tells a sequence that numbers an identity column of the table that owns it.
+// NumbersIdentity reports whether r is the sequence of an identity column of table.
 func (r *Relation) NumbersIdentity(table *Relation) bool {
 	return r.Owned != nil && table != nil && r.Owned.Sub > 0 && int(r.Owned.Sub) <= len(table.Columns) &&
 		table.Columns[r.Owned.Sub-1].Identity != 0 && table.Columns[r.Owned.Sub-1].Sequence == r.OID
@@ -550,7 +554,7 @@ func (r *Relation) SharedIdentity(n int16, relation func(types.OID) *Relation) *
 	return nil
 }
 
-// Original is the stored version of the relation that this one is a copy of, or nil.
+// Original returns the stored descriptor from which r was cloned, or nil.
 func (r *Relation) Original() *Relation {
 	if r.original == nil || r.original.OID != r.OID {
 		return nil
@@ -558,14 +562,14 @@ func (r *Relation) Original() *Relation {
 	return r.original
 }
 
-// Stored makes a copy an original in its own right.
+// Stored marks a clone as stored, so that later clones have it as their Original.
 func (r *Relation) Stored() {
-	if r.original != nil { // others may be reading one that is stored already
+	if r.original != nil { // avoids writing to a descriptor that others may be reading
 		r.original = nil
 	}
 }
 
-// Clone copies the relation so deep that its slices may be changed.
+// Clone returns a copy whose slices may be changed.
 func (r *Relation) Clone() *Relation {
 	c := *r
 	c.Left, c.original = 0, cmp.Or(r.original, r)
@@ -604,13 +608,14 @@ func (r *Relation) Clone() *Relation {
 	return &c
 }
 
-// IsTable tells tables, foreign ones too.
+// IsTable reports whether r is a table or a foreign table.
 func (r *Relation) IsTable() bool { return r.Kind == Table || r.Kind == ForeignTable }
 
-// HasRows tells relations whose rows are kept.
+// HasRows reports whether r stores rows: it is a table or a materialized view.
 func (r *Relation) HasRows() bool { return r.Kind == Table || r.Kind == MatView }
 
-// HasStorage tells relations that keep rows, entries or a cell, or have room for them: foreign tables leave it empty.
+// HasStorage reports whether r has a storage for rows, index entries or a sequence's state. That of a foreign table stays
+// empty.
 func (r *Relation) HasStorage() bool {
 	switch r.Kind {
 	case Table, ForeignTable, Index, SequenceKind, MatView, StateKind:
@@ -619,7 +624,7 @@ func (r *Relation) HasStorage() bool {
 	return false
 }
 
-// Live counts the columns that are not dropped.
+// Live returns the number of columns that are not dropped.
 func (r *Relation) Live() int {
 	n := 0
 	for i := range r.Columns {
@@ -630,7 +635,7 @@ func (r *Relation) Live() int {
 	return n
 }
 
-// ConstraintNames gives the names of a table's constraints. Of NOT NULL constraints, only the recorded ones count.
+// ConstraintNames returns the names of a table's constraints. Of NOT NULL constraints, only the recorded ones count.
 func (r *Relation) ConstraintNames() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for i := range r.Columns {

@@ -7,15 +7,15 @@ import (
 	"datapunk/types"
 )
 
-// RolesOf gives the roles that an object names: its owner, who has privileges on it, and what a role is a member of. A role comes
-// once for the object, once for each column and once for each policy, as in pg_shdepend.
+// RolesOf iterates over the roles that an object references: its owner, its grantees and, for a role, the roles that it is a
+// member of. As in pg_shdepend, a role appears once for the object, once for each column and once for each policy.
 func RolesOf(o Object) iter.Seq[types.OID] {
 	var roles []types.OID
 	add := func(owner types.OID, grants []Grant) {
 		first := len(roles)
 		roles = append(roles, owner)
 		for _, g := range grants {
-			if g.Grantee != g.Grantor { // which only the owner is
+			if g.Grantee != g.Grantor { // equal only in the owner's entry
 				roles = append(roles, g.Grantee)
 			}
 		}

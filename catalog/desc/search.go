@@ -7,21 +7,21 @@ import (
 	"datapunk/types"
 )
 
-// SearchConfig says which dictionaries text search asks for each kind of token (pg_ts_config).
+// SearchConfig is a text search configuration (pg_ts_config).
 type SearchConfig struct {
 	Placed
 	Parser types.OID `json:"parser"`
-	// Dictionaries are in their order, by the number of the kind.
+	// Dictionaries maps each token type to the dictionaries that are consulted for it, in order.
 	Dictionaries map[int][]types.OID `json:"dictionaries,omitempty"`
 }
 
-// ID names the configuration.
+// ID implements Object.
 func (c *SearchConfig) ID() ID { return ID{Class: ClassTSConfig, OID: c.OID} }
 
-// Lookup is its name in its schema.
+// Lookup returns its name in its schema.
 func (c *SearchConfig) Lookup() Lookup { return c.lookup(ClassTSConfig) }
 
-// Needs is the schema, and the users' dictionaries.
+// Needs returns the schema, and the users' dictionaries.
 func (c *SearchConfig) Needs() []Need {
 	needs := []Need{c.needsSchema()}
 	var list []types.OID
@@ -37,7 +37,7 @@ func (c *SearchConfig) Needs() []Need {
 	return needs
 }
 
-// Duplicate makes a descriptor that may be changed, but for the lists of dictionaries.
+// Duplicate returns a mutable copy, which shares the lists of dictionaries with the original.
 func (c *SearchConfig) Duplicate() PlacedObject {
 	d := *c
 	d.Dictionaries = maps.Clone(c.Dictionaries)
@@ -51,31 +51,31 @@ type SearchDictionary struct {
 	Options  []SearchOption `json:"options,omitempty"`
 }
 
-// SearchOption is one of what a dictionary is made of.
+// SearchOption is an option of a text search dictionary.
 type SearchOption struct {
 	Name   string `json:"name"`
 	Value  string `json:"value"`
 	Number bool   `json:"number,omitempty"` // it was written without quotes
 }
 
-// ID names the dictionary.
+// ID implements Object.
 func (d *SearchDictionary) ID() ID { return ID{Class: ClassTSDictionary, OID: d.OID} }
 
-// Lookup is its name in its schema.
+// Lookup returns its name in its schema.
 func (d *SearchDictionary) Lookup() Lookup { return d.lookup(ClassTSDictionary) }
 
-// Needs is the schema, and the template of an extension.
+// Needs returns the schema, and the template of an extension.
 func (d *SearchDictionary) Needs() []Need {
 	return appendUsers([]Need{d.needsSchema()}, ClassTSTemplate, d.Template)
 }
 
-// Duplicate makes a descriptor that may be changed, but for its options.
+// Duplicate returns a mutable copy, which shares its options with the original.
 func (d *SearchDictionary) Duplicate() PlacedObject {
 	c := *d
 	return &c
 }
 
-// SearchTemplate is what dictionaries are made of, an extension's own (pg_ts_template).
+// SearchTemplate is a text search template that an extension provides (pg_ts_template).
 type SearchTemplate struct {
 	Placed
 	Init    types.OID `json:"init,omitempty"` // functions
@@ -83,18 +83,18 @@ type SearchTemplate struct {
 	Lexemes string    `json:"lexemes"` // the symbol of Lexize
 }
 
-// ID names the template.
+// ID implements Object.
 func (t *SearchTemplate) ID() ID { return ID{Class: ClassTSTemplate, OID: t.OID} }
 
-// Lookup is its name in its schema.
+// Lookup returns its name in its schema.
 func (t *SearchTemplate) Lookup() Lookup { return t.lookup(ClassTSTemplate) }
 
-// Needs is the schema and the functions.
+// Needs returns the schema and the functions.
 func (t *SearchTemplate) Needs() []Need {
 	return appendUsers([]Need{t.needsSchema()}, ClassProc, t.Init, t.Lexize)
 }
 
-// Duplicate makes a descriptor that may be changed.
+// Duplicate returns a mutable copy.
 func (t *SearchTemplate) Duplicate() PlacedObject {
 	c := *t
 	return &c

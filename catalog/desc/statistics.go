@@ -2,32 +2,34 @@ package desc
 
 import "datapunk/types"
 
-// Statistics is what ANALYZE found out about a relation (pg_statistic). Without columns, they are of a
-// VACUUM or the building of an index, which only count rows.
+// Statistics is the result of ANALYZE for a relation (pg_statistic). VACUUM and index builds only count rows, and add no column
+// statistics.
 type Statistics struct {
 	Relation types.OID            `json:"relation"`
 	Rows     float64              `json:"rows"`
-	Bytes    int64                `json:"bytes,omitempty"`   // on disk then
-	Emptied  bool                 `json:"emptied,omitempty"` // since then: the rows are others
+	Bytes    int64                `json:"bytes,omitempty"`   // size on disk at that time
+	Emptied  bool                 `json:"emptied,omitempty"` // the relation has been emptied since, so Rows is outdated
 	Columns  []ColumnStatistics   `json:"columns"`
 	Extended []ExtendedStatistics `json:"extended,omitempty"`
-	// Computed are those of expressions.
+	// Computed has the statistics of expressions.
 	Computed []ComputedStatistics `json:"computed,omitempty"`
-	// Said is what a superuser wrote into pg_class, which goes before what there is until the relation is counted again.
+	// Said has the values that a superuser wrote into pg_class. They override the measured ones until the rows are counted
+	// again.
 	Said *Said `json:"said,omitempty"`
 }
 
-// Said are reltuples and relpages.
+// Said has overriding values for reltuples and relpages.
 type Said struct {
 	Rows  float32 `json:"rows"`
 	Pages int32   `json:"pages"`
-	// Restored: they come from pg_restore_relation_stats, and the planner prefers the live row count of a table that has rows.
+	// Restored is set if they come from pg_restore_relation_stats. The planner then prefers the live row count, unless the
+	// table is empty.
 	Restored   bool  `json:"restored,omitempty"`
 	AllVisible int32 `json:"allvisible,omitempty"`
 }
 
-// ComputedStatistics are of an expression, as if it were a column: of a key of an index, whose place is
-// Column, or of a statistics object, whose number for it is Column.
+// ComputedStatistics has the statistics of an expression. Of is an index, and Column the position of its key; or Of is a
+// statistics object, and Column the expression's number in it.
 type ComputedStatistics struct {
 	Of types.OID `json:"of"`
 	ColumnStatistics
@@ -44,18 +46,18 @@ type ColumnStatistics struct {
 	Frequencies  []float64 `json:"frequencies,omitempty"`
 	Bounds       []byte    `json:"bounds,omitempty"`
 	Correlation  *float64  `json:"correlation,omitempty"`
-	// Elements are the most common elements of arrays, or words of documents, in order, as an array. ElementFrequencies are the
-	// share of rows that has each, then the least and the greatest of these, and for arrays that of rows with a null among
-	// their elements. ElementCounts are bounds of how many different elements arrays have, then the average.
+	// Elements is a sorted array of the most common array elements or lexemes. ElementFrequencies has the fraction of rows that
+	// contain each, then the minimum and maximum of those fractions and, for arrays, the fraction of rows with a null element.
+	// ElementCounts is a histogram of the number of distinct elements in an array, followed by the average.
 	Elements           []byte    `json:"elements,omitempty"`
 	ElementFrequencies []float32 `json:"elementFrequencies,omitempty"`
 	ElementCounts      []float32 `json:"elementCounts,omitempty"`
 }
 
-// Counted tells whether the rows that the relation has were ever counted. s may be nil.
+// Counted reports whether the relation's current rows have ever been counted. s may be nil.
 func (s *Statistics) Counted() bool { return s != nil && !s.Emptied }
 
-// Recounted are the statistics of a relation after its rows alone were counted. s may be nil.
+// Recounted returns a copy of the statistics with a new row count. s may be nil.
 func (s *Statistics) Recounted(relation types.OID, rows float64) *Statistics {
 	now := Statistics{Relation: relation}
 	if s != nil {
@@ -65,13 +67,13 @@ func (s *Statistics) Recounted(relation types.OID, rows float64) *Statistics {
 	return &now
 }
 
-// ID is the relation's OID in a class of its own.
+// ID returns the relation's OID in ClassStatistics.
 func (s *Statistics) ID() ID { return ID{Class: ClassStatistics, OID: s.Relation} }
 
-// Lookup is empty: statistics are found by their relation.
+// Lookup returns an empty key: statistics are found by their relation.
 func (s *Statistics) Lookup() Lookup { return Lookup{} }
 
-// Needs makes the statistics vanish with the relation.
+// Needs returns an automatic dependency, so the statistics are dropped with the relation.
 func (s *Statistics) Needs() []Need {
 	return []Need{{On: ID{Class: ClassRelation, OID: s.Relation}, Kind: Automatic}}
 }

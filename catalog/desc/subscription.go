@@ -13,19 +13,19 @@ const (
 	ClassOrigin          types.OID = 6000
 )
 
-// Subscription follows publications of another server (pg_subscription).
+// Subscription is a logical replication subscription to publications of another server (pg_subscription).
 type Subscription struct {
 	Plain
 	Connection     string   `json:"connection"`
 	Publications   []string `json:"publications"`
-	Slot           *string  `json:"slot,omitempty"` // the other server's; nil: none
+	Slot           *string  `json:"slot,omitempty"` // the slot on the publisher, or nil
 	Enabled        bool     `json:"enabled,omitempty"`
 	Binary         bool     `json:"binary,omitempty"`
 	Stream         bool     `json:"stream,omitempty"`
 	TwoPhase       bool     `json:"twophase,omitempty"`
 	DisableOnError bool     `json:"disableonerror,omitempty"`
 	Commit         string   `json:"commit,omitempty"` // synchronous_commit; "" is off
-	Skip           int64    `json:"skip,omitempty"`   // the position of a transaction that is left out
+	Skip           int64    `json:"skip,omitempty"`   // the LSN of a transaction to skip
 
 	Parallel         bool `json:"parallel,omitempty"`         // streaming = parallel
 	NoOrigin         bool `json:"noorigin,omitempty"`         // origin = none
@@ -34,22 +34,22 @@ type Subscription struct {
 	Failover         bool `json:"failover,omitempty"`
 }
 
-// ID names the subscription.
+// ID implements Object.
 func (s *Subscription) ID() ID { return ID{Class: ClassSubscription, OID: s.OID} }
 
-// Lookup is the subscription's name.
+// Lookup returns the subscription's name.
 func (s *Subscription) Lookup() Lookup { return Lookup{Class: ClassSubscription, Name: s.Name} }
 
-// Needs is empty: what it follows is elsewhere.
+// Needs returns nil, since the publications are on another server.
 func (s *Subscription) Needs() []Need { return nil }
 
-// Copy makes a descriptor that may be changed.
+// Copy returns a mutable copy.
 func (s *Subscription) Copy() PlainObject {
 	c := *s
 	return &c
 }
 
-// Origin is the name of the origin that knows how far the subscription is.
+// Origin returns the name of the replication origin that tracks the subscription's progress.
 func (s *Subscription) Origin() string { return "pg_" + strconv.FormatUint(uint64(s.OID), 10) }
 
 // SubscribedTable is a table that a subscription writes to (pg_subscription_rel).
@@ -57,32 +57,32 @@ type SubscribedTable struct {
 	OID          types.OID `json:"oid"`
 	Subscription types.OID `json:"subscription"`
 	Relation     types.OID `json:"relation"`
-	Ready        bool      `json:"ready,omitempty"` // else its rows are still to be copied
+	Ready        bool      `json:"ready,omitempty"` // the initial copy is complete
 	From         uint64    `json:"from,omitempty"`  // the publisher's commits before this position are in the copy
 }
 
-// ID names it.
+// ID implements Object.
 func (t *SubscribedTable) ID() ID { return ID{Class: ClassSubscribedTable, OID: t.OID} }
 
-// Lookup is by subscription and table.
+// Lookup identifies the object by subscription and table.
 func (t *SubscribedTable) Lookup() Lookup {
 	return PublishedIn(ClassSubscribedTable, t.Subscription, t.Relation)
 }
 
-// Needs is empty. One whose table is gone counts for nothing, and goes with the next refresh of its subscription.
+// Needs returns nil. An entry whose table was dropped is ignored, and the next refresh of its subscription removes it.
 func (t *SubscribedTable) Needs() []Need { return nil }
 
-// Origin stands for a server whose commits are repeated here (pg_replication_origin). It belongs to no database.
+// Origin is a replication origin (pg_replication_origin): a server whose commits are applied here. It is a shared object.
 type Origin struct {
-	OID  types.OID `json:"oid"` // from 1, and given again
+	OID  types.OID `json:"oid"` // counts from 1; numbers are reused
 	Name string    `json:"name"`
 }
 
-// ID names the origin.
+// ID implements Object.
 func (o *Origin) ID() ID { return ID{Class: ClassOrigin, OID: o.OID} }
 
-// Lookup is the origin's name.
+// Lookup returns the origin's name.
 func (o *Origin) Lookup() Lookup { return Lookup{Class: ClassOrigin, Name: o.Name} }
 
-// Needs is empty.
+// Needs returns nil.
 func (o *Origin) Needs() []Need { return nil }

@@ -1,6 +1,6 @@
 package desc
 
-// Tablespace is one of the user's own (pg_tablespace).
+// Tablespace is a user-defined tablespace (pg_tablespace).
 type Tablespace struct {
 	Plain
 	Options  []string `json:"options,omitempty"`  // name=value
@@ -9,16 +9,16 @@ type Tablespace struct {
 	Stores bool `json:"stores,omitempty"`
 }
 
-// ID names the tablespace.
+// ID implements Object.
 func (t *Tablespace) ID() ID { return ID{Class: ClassTablespace, OID: t.OID} }
 
-// Lookup is the tablespace's name.
+// Lookup returns the tablespace's name.
 func (t *Tablespace) Lookup() Lookup { return Lookup{Class: ClassTablespace, Name: t.Name} }
 
-// Needs is empty: what is in a tablespace is found by looking at all databases.
+// Needs returns nil. A tablespace's contents are found by scanning all databases.
 func (t *Tablespace) Needs() []Need { return nil }
 
-// Copy makes a descriptor that may be changed, but for its options.
+// Copy returns a mutable copy, which shares its options with the original.
 func (t *Tablespace) Copy() PlainObject {
 	c := *t
 	return &c

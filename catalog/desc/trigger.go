@@ -9,7 +9,7 @@ import (
 // ClassTrigger is pg_trigger.
 const ClassTrigger types.OID = 2620
 
-// TriggerDef calls a function when rows of a table change. Its table lists it too (Relation.Triggers).
+// TriggerDef is a trigger (pg_trigger). Its table lists it in Relation.Triggers.
 type TriggerDef struct {
 	OID      types.OID `json:"oid"`
 	Name     string    `json:"name"`
@@ -27,14 +27,14 @@ type TriggerDef struct {
 	From       types.OID `json:"from,omitempty"`
 	Deferrable bool      `json:"deferrable,omitempty"`
 	Deferred   bool      `json:"deferred,omitempty"`
-	Parent     types.OID `json:"parent,omitempty"` // the trigger of the partitioned table that it is a part of
+	Parent     types.OID `json:"parent,omitempty"` // the corresponding trigger of the partitioned table
 	Depends    []Need    `json:"needs,omitempty"`
 }
 
 // Fires is pg_trigger.tgtype: when a trigger fires.
 type Fires int16
 
-// The bits.
+// The bits of Fires.
 const (
 	ForRow Fires = 1 << iota
 	Before
@@ -45,35 +45,35 @@ const (
 	InsteadOf
 )
 
-// OldColumn is added to the number of a column of the old row in a trigger's condition; the new
-// row's have their own.
+// OldColumn is added to a column's number to reference the OLD row in a trigger's WHEN condition. Columns of NEW have their
+// plain numbers.
 const OldColumn = 8192
 
-// TableColumn is the number that tableoid has there.
+// TableColumn is the number of tableoid in a WHEN condition.
 const TableColumn = 4096
 
-// On tells a trigger of some kind, all bits of it but those of other events.
+// On reports whether the trigger has exactly the level and timing of kind, and fires for at least one of its events.
 func (t *TriggerDef) On(kind Fires) bool {
 	const when = ForRow | Before | InsteadOf
 	return t.Type&when == kind&when && t.Type&kind&^when != 0
 }
 
-// Enable says when the trigger fires, by a letter of pg_trigger.tgenabled.
+// Enable sets the trigger's firing mode to a letter of pg_trigger.tgenabled.
 func (t *TriggerDef) Enable(when byte) {
 	if t.Enabled = when; when == 'O' {
 		t.Enabled = 0
 	}
 }
 
-// ID names the trigger.
+// ID implements Object.
 func (t *TriggerDef) ID() ID { return ID{Class: ClassTrigger, OID: t.OID} }
 
-// Lookup is its name on its table.
+// Lookup returns its name on its table.
 func (t *TriggerDef) Lookup() Lookup {
 	return Lookup{Class: ClassTrigger, Namespace: t.Table, Name: t.Name}
 }
 
-// Needs lists the table, the function, and what the condition names.
+// Needs returns the table, the function, and what the condition names.
 func (t *TriggerDef) Needs() []Need {
 	needs := []Need{{On: ID{Class: ClassRelation, OID: t.Table}, Kind: Automatic}}
 	if t.Function >= FirstUser {
@@ -89,14 +89,14 @@ func (t *TriggerDef) Needs() []Need {
 	return appendParts(needs, t.When)
 }
 
-// Clone copies the trigger so deep that its slices may be changed.
+// Clone returns a copy whose slices may be changed.
 func (t *TriggerDef) Clone() *TriggerDef {
 	c := *t
 	c.Columns, c.Args, c.Depends = slices.Clone(t.Columns), slices.Clone(t.Args), slices.Clone(t.Depends)
 	return &c
 }
 
-// The four triggers that PostgreSQL has for a foreign key: two on the table that it points to, two on its own.
+// The four internal triggers that PostgreSQL has for a foreign key: two on the referenced table and two on the referencing one.
 const (
 	TargetDeleted = iota
 	TargetUpdated
@@ -104,14 +104,14 @@ const (
 	KeyUpdated
 )
 
-// KeyTrigger says when one of them fires, as a superuser wrote it into pg_trigger.
+// KeyTrigger is the firing mode of one of those triggers, as a superuser wrote it into pg_trigger.
 type KeyTrigger struct {
 	Key     types.OID `json:"key"`
 	Which   int       `json:"which"`
 	Enabled byte      `json:"enabled"`
 }
 
-// KeyEnabled is pg_trigger.tgenabled of a trigger that the table has for a constraint.
+// KeyEnabled returns pg_trigger.tgenabled for one of the table's internal triggers of a foreign key.
 func (r *Relation) KeyEnabled(key types.OID, which int) byte {
 	for _, t := range r.KeyTriggers {
 		if t.Key == key && t.Which == which {
@@ -124,7 +124,7 @@ func (r *Relation) KeyEnabled(key types.OID, which int) byte {
 	return 'O'
 }
 
-// KeyFires tells whether that trigger fires in a session that is a replica's, or is not.
+// KeyFires reports whether that trigger fires. replica is whether session_replication_role is replica.
 func (r *Relation) KeyFires(key types.OID, which int, replica bool) bool {
 	enabled := r.KeyEnabled(key, which)
 	return enabled == 'A' || enabled == 'O' && !replica || enabled == 'R' && replica

@@ -8,8 +8,8 @@ import (
 	"datapunk/types"
 )
 
-// Type is a user's type that has no columns: a domain, a range or multirange type, or else an
-// enum. A composite type is a relation of kind CompositeRel.
+// Type is a user-defined enum, domain, range, multirange or base type. A composite type is instead a Relation of kind
+// CompositeRel.
 type Type struct {
 	OID    types.OID     `json:"oid"`
 	Name   string        `json:"name"`
@@ -17,29 +17,30 @@ type Type struct {
 	Owner  types.OID     `json:"owner"`
 	Array  types.OID     `json:"array"`
 	Labels []types.Label `json:"labels,omitempty"` // of an enum, in order
-	// Gone are the positions of labels that a superuser deleted from pg_enum: rows may hold them still, so no label gets one.
+	// Gone has the positions of labels that a superuser deleted from pg_enum. Rows may still hold them, so they are never
+	// reused.
 	Gone   []float64  `json:"gone,omitempty"`
 	Domain *DomainDef `json:"domain,omitempty"`
 	Range  *RangeDef  `json:"range,omitempty"`
-	Parts  types.OID  `json:"parts,omitempty"` // of a multirange: the type of its ranges
+	Parts  types.OID  `json:"parts,omitempty"` // of a multirange: its range type
 	Base   *BaseDef   `json:"base,omitempty"`
 }
 
-// BaseDef is what makes a type a base type.
+// BaseDef is the definition of a base type.
 type BaseDef struct {
-	Like types.OID `json:"like,omitempty"` // the built-in type whose values it has; 0: a shell, to be made yet
-	// Form is the name of the types.Form of an extension's own values; "": they are those of Like.
+	Like types.OID `json:"like,omitempty"` // the built-in type whose representation it has; 0 for a shell type
+	// Form names the types.Form that implements an extension's type. If it is "", Like implements the type.
 	Form string `json:"form,omitempty"`
 	// Variant follows Form in the name of a form that depends on the database's case rules (ctype.Variants).
 	Variant string `json:"variant,omitempty"`
-	// Input and the others are its functions, 0 none.
+	// Input, Output, Receive and Send are the type's I/O functions, or 0.
 	Input   types.OID `json:"input,omitempty"`
 	Output  types.OID `json:"output,omitempty"`
 	Receive types.OID `json:"receive,omitempty"`
 	Send    types.OID `json:"send,omitempty"`
-	// Subscript is that of a type whose Form has subscripts.
+	// Subscript is the subscript handler, if the type's Form supports subscripts.
 	Subscript types.OID `json:"subscript,omitempty"`
-	// ModIn and ModOut are those of a type whose Form has modifiers.
+	// ModIn and ModOut are the typmod I/O functions, if the type's Form supports modifiers.
 	ModIn  types.OID `json:"modin,omitempty"`
 	ModOut types.OID `json:"modout,omitempty"`
 
@@ -54,22 +55,22 @@ type BaseDef struct {
 	Default    *string `json:"default,omitempty"` // as text
 }
 
-// RangeDef is what makes a type a range type.
+// RangeDef is the definition of a range type.
 type RangeDef struct {
 	Subtype    types.OID `json:"subtype"`
 	Collation  types.OID `json:"collation,omitempty"`
 	OpClass    types.OID `json:"opclass"`
-	Diff       types.OID `json:"diff,omitempty"` // function
+	Diff       types.OID `json:"diff,omitempty"` // the subtype_diff function
 	Multirange types.OID `json:"multirange"`
-	Cast       types.OID `json:"cast"` // to that: pg_cast and its function
+	Cast       types.OID `json:"cast"` // the cast to Multirange; CastFunc is its function
 	CastFunc   types.OID `json:"castfunc"`
 }
 
-// Bytewise tells the btree operator classes that compare text by its bytes: text_pattern_ops
-// and its kin.
+// Bytewise reports whether a B-tree operator class compares text by its bytes, as text_pattern_ops, varchar_pattern_ops and
+// bpchar_pattern_ops do.
 func Bytewise(class types.OID) bool { return class == 4217 || class == 4218 || class == 4219 }
 
-// Order is the collation by which bounds compare.
+// Order returns the collation by which bounds are compared.
 func (r *RangeDef) Order() types.OID {
 	if Bytewise(r.OpClass) {
 		return types.CCollation
@@ -77,7 +78,7 @@ func (r *RangeDef) Order() types.OID {
 	return r.Collation
 }
 
-// DomainDef is what makes a type a domain.
+// DomainDef is the definition of a domain.
 type DomainDef struct {
 	Base      types.OID `json:"base"`
 	Mod       int32     `json:"mod"` // -1 none
@@ -104,13 +105,13 @@ func (t *Type) NotNullConstraint() string {
 	return strings.ToValidUTF8(t.Name[:min(len(t.Name), maxName-len(suffix))], "") + suffix
 }
 
-// ID names the type.
+// ID implements Object.
 func (t *Type) ID() ID { return ID{Class: ClassType, OID: t.OID} }
 
-// Lookup is the type's name in its schema.
+// Lookup returns the type's name in its schema.
 func (t *Type) Lookup() Lookup { return Lookup{Class: ClassType, Namespace: t.Schema, Name: t.Name} }
 
-// Needs lists the schema, and what a domain or range type is made of.
+// Needs returns the schema and the objects that the type's definition references.
 func (t *Type) Needs() []Need {
 	needs := []Need{{On: ID{Class: ClassSchema, OID: t.Schema}}}
 	if t.Parts != 0 {
@@ -146,7 +147,7 @@ func (t *Type) Needs() []Need {
 	return needs
 }
 
-// Clone copies the type so deep that its slices may be changed.
+// Clone returns a copy whose slices may be changed.
 func (t *Type) Clone() *Type {
 	c := *t
 	c.Labels = slices.Clone(t.Labels)
@@ -166,8 +167,8 @@ func (t *Type) Clone() *Type {
 	return &c
 }
 
-// Appending copies the type so that one label may be appended, and nothing else be changed. The versions that one transaction
-// makes share their labels, as long as each is the first to go on from the one before it.
+// Appending returns a copy of the type to which one label may be appended; nothing else in it may be changed. Successive
+// versions within a transaction share the array of labels, unless another version has already appended to it.
 func (t *Type) Appending() *Type {
 	c, n := *t, len(t.Labels)
 	if own := n > 0 && t.Labels[n-1].New; !own || n < cap(t.Labels) && t.Labels[:n+1][n].OID != 0 {
@@ -176,7 +177,7 @@ func (t *Type) Appending() *Type {
 	return &c
 }
 
-// Settled is the type as it is after the commit of the transaction that changed it.
+// Settled returns a copy of the type as it is after its transaction commits, with no label marked as New.
 func (t *Type) Settled() *Type {
 	c := t.Clone()
 	for i := range c.Labels {
@@ -185,7 +186,7 @@ func (t *Type) Settled() *Type {
 	return c
 }
 
-// partClasses are the classes of what a stored expression names, by the kinds of their tokens.
+// partClasses maps each kind of token in a stored expression to the class of the object that it references.
 var partClasses = [256]types.OID{
 	token.Call: ClassProc, token.CastCall: ClassProc, token.ImpliedCall: ClassProc, token.SyntaxCall: ClassProc,
 	token.Operator: ClassOperator, token.Compared: ClassOperator, token.Collation: ClassCollation, token.Attribute: ClassRelation,
@@ -193,12 +194,13 @@ var partClasses = [256]types.OID{
 	token.Relabel: ClassType, token.ImpliedRelabel: ClassType, token.TextCast: ClassType, token.ImpliedTextCast: ClassType,
 }
 
-// registries are the classes of what constants of such types name. Relations are found by token.Relations.
+// registries maps the reg* types to the class of the object that a constant references. token.Relations handles regclass.
 var registries = map[types.OID]types.OID{24: ClassProc, 2202: ClassProc, 2203: ClassOperator, 2204: ClassOperator, 2206: ClassType,
 	4191: ClassCollation, 3734: ClassTSConfig, 3769: ClassTSDictionary}
 
-// MentionedParts lists the users' objects, relations apart, and the attributes of rows that a stored expression names, each once.
-// Every change of a table asks it about all of its expressions, so it reads a text once.
+// MentionedParts returns the distinct user-defined objects, other than relations, and the composite attributes that a stored
+// expression references. It makes a single pass over the text, because every change to a table calls it for all the table's
+// expressions.
 func MentionedParts(stored string) (list []ID) {
 	add := func(class, oid types.OID, sub int16) {
 		if id := (ID{Class: class, OID: oid, Sub: sub}); class != 0 && oid >= FirstUser && !slices.Contains(list, id) {
