@@ -1,5 +1,5 @@
-// Package note is what transactions tell the stream beside their writes (kv.Txn.Note), so that a reader knows what the
-// writes meant. docs/format/stream.md has the bytes.
+// Package note encodes the annotations that transactions add to the change stream (kv.Txn.Note), so that its readers can
+// interpret the writes. docs/format/stream.md describes the encoding.
 package note
 
 import (
@@ -18,7 +18,7 @@ const (
 	Inserted Kind = 'I'
 	Updated  Kind = 'U' // the row as it was follows, unless its key stays and identifies it
 	Deleted  Kind = 'D' // the row as it was follows
-	Replaced Kind = 'R' // a descriptor was written or deleted; what it was follows, nothing if it is new
+	Replaced Kind = 'R' // a descriptor was written or deleted; its old value follows, if it had one
 
 	// Value has the id and the stored form of a large value that the next row written, or its previous version, points to.
 	Value Kind = 'V'
@@ -63,7 +63,7 @@ func (t *Truncation) Note() []byte {
 	return note
 }
 
-// ReadTruncation reads what follows the kind.
+// ReadTruncation decodes the body of a note.
 func ReadTruncation(body []byte) (*Truncation, error) {
 	if len(body) < 6 || len(body)%4 != 2 {
 		return nil, corrupt(Truncated)
@@ -75,10 +75,10 @@ func ReadTruncation(body []byte) (*Truncation, error) {
 	return t, nil
 }
 
-// Message is what pg_logical_emit_message was given.
+// Message has the arguments of pg_logical_emit_message.
 type Message struct {
 	Database      types.OID
-	Transactional bool // else it has a commit of its own
+	Transactional bool // otherwise it has a commit of its own
 	Prefix        string
 	Content       []byte
 }
@@ -90,7 +90,7 @@ func (m *Message) Note() []byte {
 	return append(append(note, m.Prefix...), m.Content...)
 }
 
-// ReadMessage reads what follows the kind. The content stays within body.
+// ReadMessage decodes the body of a note. The content points into body.
 func ReadMessage(body []byte) (*Message, error) {
 	if len(body) < 9 || int64(binary.BigEndian.Uint32(body[5:])) > int64(len(body)-9) {
 		return nil, corrupt(Said)
@@ -99,7 +99,7 @@ func ReadMessage(body []byte) (*Message, error) {
 	return &Message{types.OID(binary.BigEndian.Uint32(body[1:])), body[0] == 1, string(body[9:end]), body[end:]}, nil
 }
 
-// Notification is what NOTIFY was given.
+// Notification has the arguments of NOTIFY.
 type Notification struct {
 	Database         types.OID
 	PID              int32
@@ -113,7 +113,7 @@ func (n *Notification) Note() []byte {
 	return append(append(note, n.Channel...), n.Payload...)
 }
 
-// ReadNotification reads what follows the kind.
+// ReadNotification decodes the body of a note.
 func ReadNotification(body []byte) (Notification, error) {
 	if len(body) < 9 || int(body[8]) > len(body)-9 {
 		return Notification{}, corrupt(Notified)
@@ -122,7 +122,7 @@ func ReadNotification(body []byte) (Notification, error) {
 	return Notification{types.OID(binary.BigEndian.Uint32(body)), int32(binary.BigEndian.Uint32(body[4:])), string(body[9:end]), string(body[end:])}, nil
 }
 
-// Origin says that a transaction repeats one of another server. It comes last.
+// Origin records that a transaction applies a commit of another server. It is the transaction's last note.
 type Origin struct {
 	Name     string
 	Position kv.Position // of the commit there
@@ -135,7 +135,7 @@ func (o *Origin) Note() []byte {
 	return append(binary.BigEndian.AppendUint64(note, uint64(o.Time)), o.Name...)
 }
 
-// ReadOrigin reads what follows the kind.
+// ReadOrigin decodes the body of a note.
 func ReadOrigin(body []byte) (*Origin, error) {
 	if len(body) < 16 {
 		return nil, corrupt(Relayed)
