@@ -11,7 +11,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Span is a range of a key column's values by their forms, of which To is not part. A span of one value has it.
+// Span is the range [From, To) of a key column's encoded values. Value is set if it has a single value.
 type Span struct {
 	From, To []byte
 	Value    *vector.Vector
@@ -20,7 +20,7 @@ type Span struct {
 // Spans are the values that a column may have, null among them: in order, apart from each other.
 type Spans []Span
 
-// Whole has every value of a column and null, Present every value, and Null null alone.
+// Whole returns the set of all values of a column, including null.
 func Whole() Spans { return Spans{{From: []byte{}, To: []byte{0xff}}} }
 
 // Present has every value of a column.
@@ -29,7 +29,7 @@ func Present() Spans {
 	return Spans{{From: []byte{from}, To: []byte{to}}}
 }
 
-// Null has null alone.
+// Null returns the set that has only null.
 func Null() Spans {
 	form := keycodec.AppendNull(nil, keycodec.Column{})
 	return Spans{{From: form, To: keycodec.Successor(form)}}
@@ -40,7 +40,7 @@ func Point(form []byte, v *vector.Vector) Spans {
 	return Spans{{From: form, To: keycodec.Successor(form), Value: v}}
 }
 
-// And has what both have.
+// And returns the intersection of two sets.
 func (a Spans) And(b Spans) Spans {
 	out := Spans{}
 	for i, k := 0, 0; i < len(a) && k < len(b); {
@@ -65,7 +65,7 @@ func (a Spans) And(b Spans) Spans {
 	return out
 }
 
-// Or has what either has.
+// Or returns the union of two sets.
 func (a Spans) Or(b Spans) Spans {
 	all := slices.Concat(a, b)
 	slices.SortFunc(all, func(x, y Span) int { return bytes.Compare(x.From, y.From) })
@@ -86,17 +86,17 @@ func (a Spans) has(form []byte) bool {
 	return slices.ContainsFunc(a, func(s Span) bool { return bytes.Compare(s.From, form) <= 0 && bytes.Compare(form, s.To) < 0 })
 }
 
-// single tells that there is a limited number of values, each with a span of its own.
+// single reports whether each span has a single value.
 func (a Spans) single() bool {
 	null := Null()[0].From
 	return !slices.ContainsFunc(a, func(s Span) bool { return s.Value == nil && !bytes.Equal(s.From, null) })
 }
 
-// mostKeys is how many combinations of single values are looked for; beyond it the first columns decide.
+// mostKeys limits the combinations of single values that are looked up. Beyond it, only the leading columns are used.
 const mostKeys = 1000
 
-// Fitting lists, in their order, the partitions that may have rows whose key columns have values in spans, one for each column. hash is
-// that of a key, whose values are nil where they are null, if it is known.
+// Fitting returns, in order, the partitions that may have rows whose key is within the given sets, one for each key column.
+// hash returns a key's hash if it is known; a null is passed as a nil value.
 func (s *Scheme) Fitting(columns []Spans, hash func([]*vector.Vector) (uint64, bool, error)) ([]types.OID, error) {
 	if slices.ContainsFunc(columns, func(c Spans) bool { return len(c) == 0 }) {
 		return nil, nil
@@ -193,7 +193,7 @@ func (s *Scheme) ranged(columns []Spans) []types.OID {
 	return out
 }
 
-// covered tells whether the ranges have all keys of a span.
+// covered reports whether the range partitions together cover a span.
 func (s *Scheme) covered(k Span) bool {
 	at := k.From
 	for _, r := range s.ranges[s.behind(at):] {

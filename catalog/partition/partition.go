@@ -1,14 +1,13 @@
-// Package partition says to which partition of a table a row belongs.
+// Package partition routes rows to the partitions of a table. A Scheme holds the bounds of one table's partitions.
 //
-// Bounds and rows are compared as bytes, in the form that index keys have (types/keycodec): a
-// range holds the rows whose key lies between those of its ends. So the order is that of the
-// key's operator class, and a lookup costs a binary search.
+// Bounds and rows are compared as bytes, in the encoding of index keys (types/keycodec). The order is thus that of the key's
+// operator class, and a lookup is a binary search.
 //
 // Invariants:
 //
-//	P1  No row fits two partitions: who adds one asks Overlap first.
-//	P2  A Scheme never changes. It goes by the bounds that partitions have, which are others only once the table's
-//	    descriptor is: whoever takes a partition away changes the table first, and whoever adds one changes it last.
+//	P1  No row fits two partitions. Code that adds a partition must call Overlap first.
+//	P2  A Scheme is immutable, and is valid for one version of the table's descriptor. So code that removes a
+//	    partition must change the table's descriptor first, and code that adds one must change it last.
 package partition
 
 import (
@@ -28,11 +27,11 @@ import (
 	"datapunk/types/vector"
 )
 
-// Scheme is how one partitioned table is spread.
+// Scheme holds the bounds of one partitioned table's partitions.
 type Scheme struct {
 	Def     *desc.PartitionDef
 	Keys    []keycodec.Column
-	Default types.OID // the partition of what no other takes, 0 none
+	Default types.OID // the default partition, or 0
 	ranges  []span    // in order
 	values  map[string]types.OID
 	arrange func() (order []types.OID, places map[types.OID]int)
@@ -56,7 +55,7 @@ func (r remainder) compare(other remainder) int {
 
 type key struct{ types.OID }
 
-// Of is the scheme of a partitioned table, as the catalog has it: who names the table may have it from an earlier one.
+// Of returns the scheme of a partitioned table in catalog c. The caller's descriptor may be from an earlier catalog.
 func Of(c catalog.Snapshot, table *desc.Relation) *Scheme {
 	return c.Memo(key{table.OID}, func() any {
 		table := cmp.Or(c.Relation(table.OID), table)
@@ -73,7 +72,7 @@ func Of(c catalog.Snapshot, table *desc.Relation) *Scheme {
 
 type leavingKey struct{ types.OID }
 
-// WithLeaving is the scheme of a table with the partition that is leaving it, whose bounds hold until it has left.
+// WithLeaving returns a table's scheme including the partition that is being detached, whose bounds apply until that finishes.
 func WithLeaving(c catalog.Snapshot, table *desc.Relation) *Scheme {
 	if table.Leaving == 0 {
 		return Of(c, table)
@@ -86,8 +85,8 @@ func WithLeaving(c catalog.Snapshot, table *desc.Relation) *Scheme {
 	}).(*Scheme)
 }
 
-// schemes are those of tables by their descriptors (weak.Pointer[desc.Relation]), so that a change of anything else in the
-// catalog does not have them made anew.
+// schemes caches the schemes by table descriptor (weak.Pointer[desc.Relation]), so that unrelated catalog changes do not
+// rebuild them.
 var schemes sync.Map
 
 func remember(table *desc.Relation, s *Scheme) {
@@ -97,8 +96,8 @@ func remember(table *desc.Relation, s *Scheme) {
 	}
 }
 
-// Grown says that a table has got one more partition: was and is are its descriptors before and now. Its scheme is then made of
-// the one before, so that adding thousands does not read the bounds of all for each.
+// Grown records that a table has gained a partition; was and is are its old and new descriptors. It derives the new scheme from
+// the old one, so that adding thousands of partitions does not take quadratic time.
 func Grown(was, is, partition *desc.Relation) {
 	known, ok := schemes.Load(weak.Make(was))
 	if !ok || partition.Bound == nil {
@@ -117,7 +116,7 @@ func Grown(was, is, partition *desc.Relation) {
 	remember(is, s)
 }
 
-// schemeOf makes the scheme of a table. lasts tells that it depends on nothing else in this state of the catalog.
+// schemeOf builds the scheme of a table. lasts reports that it depends on nothing else in this state of the catalog.
 func schemeOf(c catalog.Snapshot, table *desc.Relation) (s *Scheme, lasts bool) {
 	s, lasts = &Scheme{Def: table.Partition, values: map[string]types.OID{}}, true
 	for _, k := range s.Def.Keys {
@@ -171,7 +170,7 @@ func (s *Scheme) add(oid types.OID, b *desc.PartitionBound) {
 	}
 }
 
-// edge is the end of a range as bytes; what follows MINVALUE or MAXVALUE does not count.
+// edge encodes a range bound. Values after MINVALUE or MAXVALUE are ignored.
 func (s *Scheme) edge(list []desc.Datum) []byte {
 	var out []byte
 	for i, d := range list {
@@ -220,7 +219,7 @@ func (s *Scheme) Find(keys []*vector.Vector, i int, hash func() (uint64, error))
 	return s.Default, nil
 }
 
-// behind is the place of the first range that ends behind a key.
+// behind returns the index of the first range whose upper bound is above a key.
 func (s *Scheme) behind(form []byte) int {
 	return sort.Search(len(s.ranges), func(k int) bool { return bytes.Compare(s.ranges[k].high, form) > 0 })
 }
@@ -235,8 +234,7 @@ func (s *Scheme) hashed(hash uint64) types.OID {
 	return 0
 }
 
-// Overlap finds a partition that has rows in common with a new one, 0 if none has. empty tells
-// a range without rows.
+// Overlap returns a partition that overlaps a new bound, or 0. empty reports a range that can hold no row.
 func (s *Scheme) Overlap(b *desc.PartitionBound) (with types.OID, empty bool) {
 	if b.Default {
 		return s.Default, false
@@ -281,7 +279,7 @@ func Position(c catalog.Snapshot, table *desc.Relation) []int {
 	return append(Position(c, parent), places[table.OID])
 }
 
-// arranged puts the partitions in order, and tells the place of each.
+// arranged returns the partitions in bound order, and the index of each.
 func (s *Scheme) arranged() (order []types.OID, places map[types.OID]int) {
 	places = map[types.OID]int{}
 	add := func(oid types.OID) {
@@ -303,7 +301,7 @@ func (s *Scheme) arranged() (order []types.OID, places map[types.OID]int) {
 	return order, places
 }
 
-// Moduli are those of the partitions by HASH, each once, in order.
+// Moduli returns the distinct moduli of the hash partitions, in order.
 func (s *Scheme) Moduli() []int32 {
 	var out []int32
 	for _, m := range s.moduli {
@@ -312,10 +310,10 @@ func (s *Scheme) Moduli() []int32 {
 	return out
 }
 
-// HashSeed is what each value of a key is hashed with (PostgreSQL's HASH_PARTITION_SEED).
+// HashSeed is the seed for hashing each value of a key (PostgreSQL's HASH_PARTITION_SEED).
 const HashSeed int64 = 0x7A5B22367996DCFD
 
-// Combine adds the hash of a value, which is not null, to that of those before it, at first 0.
+// Combine adds the hash of a non-null value to the total of the previous ones, which starts at 0.
 func Combine(total uint64, hash int64) uint64 {
 	return total ^ (uint64(hash) + 0x49a0f4dd15e5a8e3 + total<<54 + total>>7)
 }

@@ -8,7 +8,7 @@ import (
 	"datapunk/types"
 )
 
-// Tree is a table with those that inherit from it. Whoever has it must not change it: all statements share it.
+// Tree is a table with its descendants. It is immutable, since all statements share it.
 type Tree struct {
 	// All are the table and the others, parents before their children.
 	All []*desc.Relation
@@ -41,12 +41,12 @@ func leaves(c catalog.Snapshot, t *desc.Relation) []*desc.Relation {
 	return out
 }
 
-// More tells whether a table has more than some number of leaves.
+// More reports whether a table has more than some number of leaves.
 func More(c catalog.Snapshot, table *desc.Relation, number int) bool {
 	return count(c, table, number+1) > number
 }
 
-// count is how many leaves a table has, or enough.
+// count returns the number of a table's leaf partitions, but stops counting at enough.
 func count(c catalog.Snapshot, table *desc.Relation, enough int) int {
 	if table == nil || table.Partition == nil {
 		return 1
