@@ -10,9 +10,8 @@ import (
 	"datapunk/types"
 )
 
-// Every privilege comes from the owner: who else grants it has the option to, from somebody who had it.
-// A grant goes when the option goes that it was made by, and no option may come back to who gave it, since
-// two roles would then keep each other's.
+// Every privilege derives from the owner, through a chain of grant options. A grant is revoked together with the option under
+// which it was made. An option cannot be granted back to its grantor, since two roles could then keep each other's alive.
 
 // Usual are the grants on an object where nothing was ever granted or revoked.
 func Usual(class byte, owner types.OID) []desc.Grant {
@@ -27,10 +26,10 @@ func Usual(class byte, owner types.OID) []desc.Grant {
 	return list
 }
 
-// Give adds what a grantor gives a grantee to the grants on an object.
+// Give adds a grant to an ACL.
 func Give(s catalog.Snapshot, list []desc.Grant, g desc.Grant, owner types.OID) ([]desc.Grant, error) {
 	if g.Options != 0 && g.Grantor != owner {
-		// What the grantor has without the grantee's help.
+		// Compute what the grantor holds independently of the grantee.
 		own := slices.Clone(list)
 		for {
 			i := slices.IndexFunc(own, func(o desc.Grant) bool { return o.Grantee == g.Grantee && o.Options != 0 })
@@ -61,8 +60,8 @@ func join(list []desc.Grant, g desc.Grant) []desc.Grant {
 	return append(list, g)
 }
 
-// Take removes what a grantee has from a grantor, and with cascade what the grantee has granted on by the
-// options that he loses; without, there must be nothing of that.
+// Take revokes a grant from an ACL. With cascade it also revokes what the grantee has granted under the options that it loses.
+// Without cascade, such dependent grants are an error.
 func Take(s catalog.Snapshot, list []desc.Grant, g desc.Grant, owner types.OID, cascade bool) ([]desc.Grant, error) {
 	i := slices.IndexFunc(list, func(o desc.Grant) bool { return o.Grantee == g.Grantee && o.Grantor == g.Grantor })
 	if i < 0 {
@@ -92,8 +91,8 @@ func Take(s catalog.Snapshot, list []desc.Grant, g desc.Grant, owner types.OID, 
 	return list, nil
 }
 
-// Reowned hands the old owner's grants over with the object; what it had granted to the new one
-// joins what that owns.
+// Reowned rewrites an ACL for a change of owner. Grants from the old owner to the new one are merged into the new owner's
+// entry.
 func Reowned(list []desc.Grant, from, to types.OID) []desc.Grant {
 	if list == nil {
 		return nil
@@ -111,9 +110,9 @@ func Reowned(list []desc.Grant, from, to types.OID) []desc.Grant {
 	return out
 }
 
-// Grantor picks the role in whose name a role grants, and how much of what is wanted that one may grant:
-// the owner for itself and for superusers, else the nearest of the roles whose privileges the role has that
-// may grant it all, or the most of it.
+// Grantor returns the role in whose name a role grants, and which of the wanted privileges that may grant, like PostgreSQL's
+// select_best_grantor. The owner and superusers grant as the owner. Others grant as the nearest inherited role that may grant
+// all of the privileges, or else the most.
 func Grantor(s catalog.Snapshot, role, owner types.OID, grants []desc.Grant, wanted desc.Privilege) (grantor types.OID, may desc.Privilege) {
 	if role == owner || Superuser(s, role) {
 		return owner, wanted
@@ -137,7 +136,7 @@ func Grantor(s catalog.Snapshot, role, owner types.OID, grants []desc.Grant, wan
 	return grantor, may
 }
 
-// granted is what a list gives a role, and what of that it may grant.
+// granted returns the privileges that an ACL gives a role, and those of them that it may grant.
 func granted(s catalog.Snapshot, list []desc.Grant, role, owner types.OID) (held, grantable desc.Privilege) {
 	if Inherits(s, role, owner) {
 		grantable = ^desc.Privilege(0)

@@ -9,7 +9,7 @@ import (
 	"datapunk/types"
 )
 
-// Object is what rights are asked about: what errors call it, whose it is, and what was granted on it.
+// Object is an object for privilege checks: its name in errors, its owner and its ACL.
 type Object struct {
 	Class  byte   // a letter of Defaults
 	Word   string // table, schema …
@@ -20,7 +20,7 @@ type Object struct {
 	relation types.OID
 }
 
-// words are what PostgreSQL calls the kinds of relation.
+// words has PostgreSQL's name for each kind of relation.
 var words = map[desc.RelKind]string{desc.Table: "table", desc.Index: "index", desc.SequenceKind: "sequence", desc.ViewKind: "view",
 	desc.MatView: "materialized view", desc.CompositeRel: "type", desc.ForeignTable: "foreign table"}
 
@@ -59,7 +59,7 @@ func Parameter(s catalog.Snapshot, name string) Object {
 	return o
 }
 
-// Held is what a role has on it, and what of that it may grant.
+// Held returns a role's privileges on the object, and those of them that it may grant.
 func (o Object) Held(s catalog.Snapshot, role types.OID) (held, grantable desc.Privilege) {
 	held, grantable = HeldOn(s, role, o.Owner, o.Class, o.Grants, o.relation)
 	if o.relation != 0 && o.Class == 'r' && held&RowPrivileges != RowPrivileges {
@@ -76,7 +76,7 @@ func (o Object) Allows(s catalog.Snapshot, role types.OID, any desc.Privilege) e
 	return o.Denied()
 }
 
-// Denied is the error of who lacks a privilege.
+// Denied returns the "permission denied" error for the object.
 func (o Object) Denied() error {
 	return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for %s %s", o.Word, o.Name)
 }
@@ -89,7 +89,7 @@ func (o Object) Owned(s catalog.Snapshot, role types.OID) error {
 	return pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of %s %s", o.Word, o.Name)
 }
 
-// Reads tells whether a role may read a column of a relation, or (0) all of it.
+// Reads reports whether a role may read a column of a relation or, for column 0, the whole relation.
 func Reads(s catalog.Snapshot, role types.OID, r *desc.Relation, column int16) bool {
 	if held, _ := Relation(r).Held(s, role); held&desc.Select != 0 {
 		return true
@@ -97,7 +97,7 @@ func Reads(s catalog.Snapshot, role types.OID, r *desc.Relation, column int16) b
 	return column != 0 && HasColumn(s, role, r, column)&desc.Select != 0
 }
 
-// HasColumn is what a role has on a column alone.
+// HasColumn returns a role's column-level privileges on a column.
 func HasColumn(s catalog.Snapshot, role types.OID, r *desc.Relation, column int16) desc.Privilege {
 	held := ByTag(s, role, r.OID, column) &^ desc.Delete
 	if grants := r.ColumnGrants(column); grants != nil {

@@ -1,11 +1,10 @@
-// Package privilege answers who may do what: roles and their memberships, and the
-// grants on objects. It only reads descriptors.
+// Package privilege checks role memberships and the privileges of roles on objects. It only reads descriptors.
 //
 // Invariants:
 //
 //	R1  A superuser has every privilege, and is a member of every role.
-//	R2  An owner's privileges on what it owns come from the grants, if there are any,
-//	    and from the default of the class otherwise; granting is always an owner's right.
+//	R2  An owner's privileges come from the object's ACL if it has one, and otherwise from the default for its
+//	    class. An owner may always grant privileges.
 package privilege
 
 import (
@@ -88,7 +87,7 @@ func walk(s catalog.Snapshot, role types.OID, by path, fn func(types.OID) (done 
 	}
 }
 
-// Superuser tells a role that has every privilege.
+// Superuser reports whether a role is a superuser.
 func Superuser(s catalog.Snapshot, role types.OID) bool {
 	r := s.Role(role)
 	return r != nil && r.Superuser
@@ -103,16 +102,15 @@ func reaches(s catalog.Snapshot, role, of types.OID, by path) bool {
 	return found
 }
 
-// Member tells whether a role is another, directly or through others, or is a
-// superuser.
+// Member reports whether a role is a direct or indirect member of another, or is a superuser.
 func Member(s catalog.Snapshot, role, of types.OID) bool {
 	return Superuser(s, role) || reaches(s, role, of, anyGrant)
 }
 
-// Reaches tells whether a role is a member of another, superuser or not.
+// Reaches is like Member, but gives superusers no special treatment.
 func Reaches(s catalog.Snapshot, role, of types.OID) bool { return reaches(s, role, of, anyGrant) }
 
-// Inherits tells whether a role has the privileges of another without SET ROLE.
+// Inherits reports whether a role has the privileges of another without SET ROLE.
 func Inherits(s catalog.Snapshot, role, of types.OID) bool {
 	return Superuser(s, role) || reaches(s, role, of, withInherit)
 }
@@ -142,8 +140,8 @@ func findAdmin(s catalog.Snapshot, role, of types.OID, by path) (admin types.OID
 	return admin
 }
 
-// Held gives what a role has on an object, and what of that it may grant. class is a
-// letter of Defaults; grants are nil where nothing was ever granted or revoked.
+// Held returns a role's privileges on an object, and those of them that it may grant. class is a letter of Defaults. grants is
+// nil for an object with the default privileges.
 func Held(s catalog.Snapshot, role, owner types.OID, class byte, grants []desc.Grant) (held, grantable desc.Privilege) {
 	return HeldOn(s, role, owner, class, grants, 0)
 }
@@ -154,7 +152,7 @@ func HeldOn(s catalog.Snapshot, role, owner types.OID, class byte, grants []desc
 	if Superuser(s, role) {
 		return all, all
 	}
-	if grants == nil { // Usual, without a list of its own
+	if grants == nil { // the result of Usual, without building the list
 		d := Defaults[class]
 		grants = []desc.Grant{{Grantee: owner, Privileges: d.Owner}, {Privileges: d.Public}}
 	}
@@ -200,7 +198,7 @@ func HeldOn(s catalog.Snapshot, role, owner types.OID, class byte, grants []desc
 	return held, grantable
 }
 
-// Uses tells whether a role may look up names in a schema.
+// Uses reports whether a role may look up names in a schema.
 func Uses(s catalog.Snapshot, role types.OID, schema *desc.Schema) bool {
 	if schema.Owner == role && schema.Grants == nil {
 		return true
@@ -209,8 +207,8 @@ func Uses(s catalog.Snapshot, role types.OID, schema *desc.Schema) bool {
 	return held&desc.Usage != 0
 }
 
-// Secured tells whether the policies of a table hold for a role: not for superusers and those who
-// bypass them, nor for the table's owner, unless he is forced and the statement lets that count.
+// Secured reports whether a table's row security applies to a role. It does not apply to superusers and roles with BYPASSRLS.
+// It applies to the owner only if it is forced, and unforced is not set.
 func Secured(s catalog.Snapshot, role types.OID, rel *desc.Relation, unforced bool) bool {
 	if r := s.Role(role); !rel.Secured || r == nil || r.Superuser || r.BypassRLS {
 		return false
