@@ -1,5 +1,5 @@
-// Package stat is what ANALYZE found out about a table, as data: the planner
-// estimates from it and pg_stats shows it (PostgreSQL manual, 53.51 and 76.1).
+// Package stat defines the table statistics that ANALYZE computes. The planner bases its estimates on them, and pg_stats shows
+// them (PostgreSQL manual, 53.51 and 76.1).
 package stat
 
 import (
@@ -14,7 +14,7 @@ type Table struct {
 	Rows    float64           // at the last ANALYZE
 	Bytes   float64           // on disk
 	Columns map[int16]*Column // by column number
-	// Extended is what is known of columns together.
+	// Extended has the multivariate statistics.
 	Extended []*Extended
 	// Computed are expressions, which Extended has under their numbers.
 	Computed []*Expression
@@ -30,8 +30,8 @@ type Expression struct {
 // Extended is the statistics of one statistics object.
 type Extended struct {
 	Columns      []int16
-	Distinct     []Together // how many values columns have together
-	Dependencies []Together // how far the last column follows from the others, 0 to 1
+	Distinct     []Together // the number of distinct combinations
+	Dependencies []Together // the degree to which the others determine the last column, 0 to 1
 	// Common are the most common combinations of values, by column, with the share of rows
 	// that each has, and the one that it would have if the columns were independent.
 	Common            []*vector.Vector
@@ -61,23 +61,24 @@ type Column struct {
 	Correlation float64
 	N           int // values in Common
 	B           int // values in Bounds
-	// Elements are those of arrays, or the words of documents; nil if nothing is known of them.
+	// Elements has the statistics of array elements or lexemes, or is nil.
 	Elements *Elements
-	// Keyed keeps, for whoever asks, the rows of other tables whose keys the common values are; by the tables' OIDs. It may be nil.
+	// Keyed lets the planner cache, by table OID, the rows of other tables whose keys are the most common values. It may be
+	// nil.
 	Keyed *sync.Map
 }
 
-// MostKeyed is for how many of the most common values Keyed has rows.
+// MostKeyed is the number of most common values for which Keyed has rows.
 const MostKeyed = min(100, vector.Size)
 
-// Elements tells how many rows of a column have an element, by its key (planner/estimate.ElementKey).
+// Elements has the fraction of a column's rows that contain each element, by the element's key (planner/estimate.ElementKey).
 type Elements struct {
 	Shares map[string]float64 // of the most common ones
 	Least  float64            // of these
-	Counts []float32          // bounds of how many different elements arrays have, then the average
+	Counts []float32          // a histogram of the number of distinct elements in an array, then the average
 }
 
-// DistinctOf is the number of distinct values among so many rows.
+// DistinctOf returns the number of distinct values in a table with the given number of rows.
 func (c *Column) DistinctOf(rows float64) float64 {
 	if c.Distinct < 0 {
 		return max(1, -c.Distinct*rows)
