@@ -10,7 +10,8 @@ import (
 	"datapunk/types/format"
 )
 
-// The name of an array type is not stored. It is that of its element behind as many underscores as make it new in the schema.
+// The name of an array type is not stored. It is the element type's name, prefixed with as many underscores as make it unique
+// in the schema.
 
 func (s *snapshot) arrayOf(elem *types.Type) *types.Type {
 	align := byte('i')
@@ -21,7 +22,8 @@ func (s *snapshot) arrayOf(elem *types.Type) *types.Type {
 		Len: -1, Category: 'A', Delim: elem.Delim, Align: align, Storage: 'x', Elem: elem, Collation: elem.Collation, ModIn: elem.ModIn, ModOut: elem.ModOut}
 }
 
-// arrayName lets the types whose names differ in leading underscores choose one after another, the oldest first.
+// arrayName derives the name of elem's array type. Types whose names differ only in leading underscores compete for the same
+// names, and choose in order of age.
 func (s *snapshot) arrayName(elem *types.Type) string {
 	first := format.ClipName("_" + elem.Name)
 	if elem.Name[0] != '_' && s.declared(elem.Schema, first) == 0 {
@@ -38,7 +40,7 @@ func (s *snapshot) arrayName(elem *types.Type) string {
 		}
 	}
 	slices.SortFunc(elders, func(a, b kin) int { return cmp.Compare(a.oid, b.oid) })
-	taken := map[string]bool{} // by the arrays of elders
+	taken := map[string]bool{} // by the arrays of older types
 	choose := func(name string) string {
 		for range format.NameLength {
 			if name = format.ClipName("_" + name); !taken[name] && s.declared(elem.Schema, name) == 0 {
@@ -54,7 +56,7 @@ func (s *snapshot) arrayName(elem *types.Type) string {
 	return choose(elem.Name)
 }
 
-// arrayNamed finds the array of a user's type by its own name; nil if there is none.
+// arrayNamed returns the array type of a user-defined type by the array's name, or nil.
 func (s *snapshot) arrayNamed(schema types.OID, name string) *types.Type {
 	for rest := name; len(rest) > 1 && rest[0] == '_'; rest = rest[1:] {
 		if oid := s.declared(schema, rest[1:]); oid >= desc.FirstUser {

@@ -5,12 +5,12 @@ import (
 	"datapunk/types"
 )
 
-// HasConstraint tells whether a table or a domain of a schema has a constraint of a name.
+// HasConstraint implements catalog.Snapshot.
 func (s *snapshot) HasConstraint(schema types.OID, name string) bool {
 	return s.own.constraints.at(desc.Lookup{Namespace: schema, Name: name}) > 0
 }
 
-// countConstraints counts the names of an object's constraints, when it comes (1) or goes (-1).
+// countConstraints updates the counts of constraint names when an object is added (by = 1) or removed (by = -1).
 func (st *state) countConstraints(o desc.Object, by int) {
 	count := func(schema types.OID, name string) {
 		key := desc.Lookup{Namespace: schema, Name: name}

@@ -30,7 +30,7 @@ type Reads struct {
 	routines []routineName
 	names    []desc.Lookup
 	all      bool // something was read that is not tracked
-	// routinesAndTypes is set if the result may depend on any of them.
+	// routinesAndTypes is set if the result may depend on any routine or type.
 	routinesAndTypes bool
 	inMemo           int
 	// The last argument and result of Through.
@@ -206,18 +206,19 @@ func (s *snapshot) noteUntracked() {
 // Dependencies are the parts of a catalog from which something was derived. The zero value holds in no catalog. A copy
 // may be used by another goroutine.
 type Dependencies struct {
-	version uint64        // the last one in which they held
+	version uint64        // the last catalog version in which they held
 	parts   *dependedUpon // nil: they hold in that version only
 }
 
-// dependedUpon is immutable.
+// dependedUpon records the stamps and name resolutions that must stay the same. It is immutable.
 type dependedUpon struct {
 	epochs   [2]uint64
 	database desc.Object
 	objects  []stampedObject
 	routines []stampedRoutines
 	names    []resolvedName
-	// routinesAndTypes is the stamp of the last change to any of them, if that matters.
+	// routinesAndTypes is the stamp of the last change to any routine or type, or nil if the result does not depend on all of
+	// them.
 	routinesAndTypes *uint64
 }
 

@@ -12,7 +12,7 @@ import (
 	"datapunk/types"
 )
 
-// readChange reads a stored descriptor, or for an empty value that it is gone.
+// readChange decodes a write to the catalog's storage. An empty value means that the object was deleted.
 func readChange(key, value []byte) (c change, err error) {
 	if len(key) != keyLen {
 		return c, fmt.Errorf("%w: catalog key %x", kv.ErrCorrupt, key)
@@ -25,7 +25,7 @@ func readChange(key, value []byte) (c change, err error) {
 	return c, err
 }
 
-// Frozen gives the catalogs as they are now, whenever it is asked.
+// Frozen returns a variant of Latest that keeps returning the catalogs as they are now.
 func (s *Store) Frozen() func(database types.OID) (catalog.Snapshot, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -35,13 +35,13 @@ func (s *Store) Frozen() func(database types.OID) (catalog.Snapshot, error) {
 	return then.Latest
 }
 
-// Redone is what the commits that a follower redoes do to the catalogs.
+// Redone collects the catalog changes of the commits that a follower replays, until they are published.
 type Redone struct {
 	Store   *Store
 	changes []change
 }
 
-// Step takes a step that writes to Storage.
+// Step records a replayed write to Storage.
 func (r *Redone) Step(step *kv.Step) error {
 	value := step.Value
 	if step.Kind == kv.StepDelete {
@@ -60,14 +60,14 @@ func (r *Redone) Step(step *kv.Step) error {
 	return err
 }
 
-// Dirty tells whether there is something to publish.
+// Dirty reports whether there is something to publish.
 func (r *Redone) Dirty() bool { return len(r.changes) > 0 }
 
-// Forget forgets the steps so far.
+// Forget discards the recorded changes.
 func (r *Redone) Forget() { r.changes = nil }
 
-// Sizes tells what the steps so far say of the rows of tables. made hears of each new storage, and counted of each storage whose
-// rows the leader has counted anew.
+// Sizes reports what the recorded changes imply for row counts. It calls made for each new storage, and counted for each
+// storage whose rows the leader has recounted.
 func (r *Redone) Sizes(made func(storage uint32), counted func(storage uint32, rows float64)) {
 	for _, c := range r.changes {
 		before, err := r.Store.Latest(c.database)
@@ -88,10 +88,10 @@ func (r *Redone) Sizes(made func(storage uint32), counted func(storage uint32, r
 	}
 }
 
-// Publish lets everybody see the steps so far.
+// Publish makes the recorded changes visible to all sessions.
 func (r *Redone) Publish() {
 	database := types.OID(0)
-	for _, c := range r.changes { // most are of one, whose state is then copied once
+	for _, c := range r.changes { // usually all are in one database, whose state is then copied only once
 		database = max(database, c.database)
 	}
 	r.upgrade()

@@ -9,21 +9,20 @@ import (
 	"datapunk/types"
 )
 
-// known are the types that the states of a database's catalog have made and somebody still holds. A type is compared by its
-// address, so one that a change of the catalog leaves as it was has to stay the same *types.Type: a function that runs meanwhile
-// holds values of it.
+// known interns the types of a database through weak pointers. Types are compared by address, so a type that a catalog change
+// does not affect must remain the same *types.Type: a running function may hold values of it.
 type known struct {
 	mu    sync.Mutex
 	types map[outline][]weak.Pointer[types.Type] // several while a transaction changes one
 }
 
-// outline tells most versions of a type apart without a look at their labels and fields.
+// outline is the interning key. It distinguishes most versions of a type without comparing their labels and fields.
 type outline struct {
 	oid            types.OID
 	labels, fields int
 }
 
-// one is the type that says the same as t, which is t itself if there was none.
+// one returns the interned type that is equal to t. If there is none, it interns t.
 func (k *known) one(t *types.Type) *types.Type {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -41,7 +40,7 @@ func (k *known) one(t *types.Type) *types.Type {
 	return t
 }
 
-// forget drops what nobody holds any more of a type.
+// forget removes the entries for a key whose types have been garbage collected.
 func (k *known) forget(key outline) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -5,15 +5,14 @@ import (
 	"maps"
 )
 
-// layered is a map that is cheap to copy: a base that copies share and nobody writes,
-// and what differs from it. Copying costs the differences, and once in a while, when
-// they are many for the size of the base, all of it.
+// layered is a copy-on-write map: an immutable base that clones share, and a private layer of changes. A clone copies only the
+// changes, until there are so many that it merges them into a new base.
 type layered[K comparable, V any] struct {
 	base map[K]V
 	top  map[K]upper[V]
 }
 
-// upper is a value of the upper layer, or that there is none.
+// upper is an entry of the top layer: a value or a tombstone.
 type upper[V any] struct {
 	value V
 	gone  bool
@@ -27,7 +26,7 @@ func (m *layered[K, V]) get(k K) (V, bool) {
 	return v, ok
 }
 
-// at is get for values whose zero says that there is none.
+// at returns the value for k, or the zero value if there is none.
 func (m *layered[K, V]) at(k K) V {
 	v, _ := m.get(k)
 	return v
@@ -51,7 +50,7 @@ func (m *layered[K, V]) remove(k K) {
 	m.top[k] = upper[V]{gone: true}
 }
 
-// fewChanges are copied in any case.
+// fewChanges is the size up to which the top layer is never merged into the base.
 const fewChanges = 64
 
 // clone copies the map.
@@ -71,7 +70,7 @@ func (m *layered[K, V]) clone() layered[K, V] {
 	return layered[K, V]{base: base}
 }
 
-// all gives every entry, in no order.
+// all returns every entry, in no order.
 func (m *layered[K, V]) all() iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		for k, v := range m.base {

@@ -8,11 +8,10 @@ import (
 	"datapunk/catalog/desc"
 )
 
-// leftKey names the catalog that has the partitions which have left since a commit.
+// leftKey is the memo key of the snapshot that includes the partitions detached since a commit.
 type leftKey struct{ since uint64 }
 
-// WithLeaving gives tables back the partitions that began to leave after a moment. at tells the moment, and is asked only if
-// there are any that leave.
+// WithLeaving implements catalog.Store.
 func (s *Store) WithLeaving(of catalog.Snapshot, at func() uint64) catalog.Snapshot {
 	now, ok := of.(*snapshot)
 	if !ok || len(now.own.parting) == 0 {
@@ -41,8 +40,8 @@ func (s *Store) WithLeaving(of catalog.Snapshot, at func() uint64) catalog.Snaps
 	}).(*snapshot)
 }
 
-// noteParting keeps the list of the tables whose leaving partitions old snapshots still see. States share the list, so it is
-// never changed in place.
+// noteParting maintains the list of tables with a partition that is being detached and that old snapshots still see. States
+// share the list, so it is never changed in place.
 func (st *state) noteParting(was, is *desc.Relation) {
 	if was != nil && was.Left != 0 {
 		st.parting = slices.DeleteFunc(slices.Clone(st.parting), func(r *desc.Relation) bool { return r == was })

@@ -8,14 +8,14 @@ import (
 	"datapunk/types"
 )
 
-// listing is the objects of a class by OID, as an earlier state had them, and which have changed since. So a statement
-// that changes one object does not put all others in order again.
+// listing caches the objects of a class in OID order, with the IDs that have changed since it was sorted. Changing one object
+// thus does not require sorting all the others again.
 type listing struct {
 	objects []desc.Object
 	changed []desc.ID
 }
 
-// inherit takes over the lists of the state that st is a copy of.
+// inherit copies the listings of the state from which st was cloned.
 func (st *state) inherit(from *state) {
 	from.lists.Range(func(class, list any) bool {
 		l := *list.(*listing)
@@ -27,7 +27,7 @@ func (st *state) inherit(from *state) {
 
 // relist notes that an object was put or removed.
 func (st *state) relist(id desc.ID) {
-	if desc.CommentedClass(id.Class) != 0 { // all of which are one class for readers
+	if desc.CommentedClass(id.Class) != 0 { // readers list all comments as one class
 		st.lists.Delete(desc.ClassComment)
 		st.lists.Delete(desc.ClassSharedComment)
 	}
@@ -41,7 +41,7 @@ func (st *state) relist(id desc.ID) {
 	}
 }
 
-// list is the objects of a class by OID. It must not be changed.
+// list returns the objects of a class in OID order. The result must not be changed.
 func (st *state) list(class types.OID) []desc.Object {
 	old, ok := st.lists.Load(class)
 	if ok && len(old.(*listing).changed) == 0 {
@@ -66,7 +66,7 @@ func (st *state) list(class types.OID) []desc.Object {
 	return list
 }
 
-// now merges what has changed into the list.
+// now returns the list with the changes merged in.
 func (l *listing) now(st *state) []desc.Object {
 	changed := slices.Clone(l.changed)
 	slices.SortFunc(changed, func(a, b desc.ID) int { return cmp.Compare(a.OID, b.OID) })

@@ -13,8 +13,8 @@ import (
 // keyLen is the length of a descriptor's key.
 const keyLen = kv.StorageLen + 16
 
-// write puts a descriptor under its key, or deletes it for a nil value. The stream hears what was there, so that its
-// readers can go back from the latest catalog.
+// write stores a descriptor, or deletes it if value is nil. It notes the previous value in the change stream, so that readers
+// of the stream can reconstruct earlier catalogs from the latest.
 func write(ctx context.Context, txn kv.Txn, key, value []byte) (err error) {
 	if err := txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{}); err != nil {
 		return err
@@ -36,25 +36,26 @@ func write(ctx context.Context, txn kv.Txn, key, value []byte) (err error) {
 	return txn.Note(note.Append(nil, note.Replaced, before.Value), true)
 }
 
-// Past is the catalog of one database as it was at a position of the stream. A reader of the stream moves it forward.
+// Past is the catalog of one database at a position of the change stream. A reader of the stream advances it by Apply.
 type Past struct {
 	store *Store
 	now   *snapshot
 }
 
-// Past goes back to the catalog that the commits before a position left. Somebody must hold the stream from there on.
+// Past reconstructs the catalog at a stream position by undoing all later changes. The caller must ensure that the stream is
+// retained from that position on.
 func (s *Store) Past(ctx context.Context, database types.OID, at kv.Position) (*Past, error) {
 	latest, err := s.latest(database)
 	if err != nil {
 		return nil, err
 	}
 	stream := s.db.Stream()
-	if err := stream.Flush(); err != nil { // all that latest has is readable now
+	if err := stream.Flush(); err != nil { // makes all commits in latest readable
 		return nil, err
 	}
 	_, end := stream.Ends()
 	p := &Past{s, latest}
-	undone := map[[keyLen]byte]bool{} // the first change after the position knows what was there
+	undone := map[[keyLen]byte]bool{} // the first change after the position has the old value
 	var steps kv.StepReader
 	return p, stream.Landmarks(ctx, at, end, func(e *kv.Entry) error {
 		var key [keyLen]byte
@@ -75,10 +76,10 @@ func (s *Store) Past(ctx context.Context, database types.OID, at kv.Position) (*
 	})
 }
 
-// Snapshot is the catalog after the steps so far.
+// Snapshot returns the catalog after the steps applied so far.
 func (p *Past) Snapshot() catalog.Snapshot { return p.now }
 
-// Apply takes a step that writes to Storage. It tells whether the step changed an object of the database itself.
+// Apply applies a write to Storage. It reports whether that changed an object of the database itself rather than a shared one.
 func (p *Past) Apply(step *kv.Step) (own bool, err error) {
 	if step.Kind == kv.StepDelete {
 		return p.set(step.Key, nil)
@@ -86,7 +87,7 @@ func (p *Past) Apply(step *kv.Step) (own bool, err error) {
 	return p.set(step.Key, step.Value)
 }
 
-// set puts a stored descriptor in its place, or removes what is there for an empty value.
+// set installs a stored descriptor, or removes the object if value is empty.
 func (p *Past) set(key, value []byte) (own bool, err error) {
 	c, err := readChange(key, nil)
 	if err != nil || c.id.Class == desc.ClassStatistics || c.database != 0 && c.database != p.now.database {

@@ -9,11 +9,11 @@ import (
 	"datapunk/types"
 )
 
-// A prepared transaction's descriptors are among its rows, but what publishes them at the
-// commit is not. So its changes are written down as well, with what descriptors keep in
-// memory only: a snapshot taken before that commit may need it, after a restart too.
+// A prepared transaction's descriptors are among its rows, but the hook that publishes them at commit does not survive a
+// restart. So its changes are serialized too, including the fields that descriptors keep only in memory: a snapshot taken
+// before the commit may need those, even after a restart.
 
-// kept is a change as it is written down.
+// kept is the serialized form of a change.
 type kept struct {
 	Database types.OID       `json:"db"`
 	ID       desc.ID         `json:"id"`
@@ -22,7 +22,7 @@ type kept struct {
 	Before   *desc.Former    `json:"before,omitempty"`
 }
 
-// Changes writes the change set down, nil if there is none.
+// Changes implements catalog.Writer. It returns nil if there are no changes.
 func (w *writer) Changes() ([]byte, error) {
 	if len(w.changes) == 0 {
 		return nil, nil
@@ -48,7 +48,7 @@ func (w *writer) Changes() ([]byte, error) {
 	return json.Marshal(list)
 }
 
-// Publisher reads what Changes wrote in a database; to be called when that is committed.
+// Publisher implements catalog.Store.
 func (s *Store) Publisher(database types.OID, changes []byte) (func(kv.Timestamp), error) {
 	if changes == nil {
 		return func(kv.Timestamp) {}, nil
@@ -78,7 +78,7 @@ func (s *Store) Publisher(database types.OID, changes []byte) (func(kv.Timestamp
 	return func(ts kv.Timestamp) { s.publish(database, settled(all, ts)) }, nil
 }
 
-// Touches tells whether something in a schema was changed, or the schema itself.
+// Touches implements catalog.Writer.
 func (w *writer) Touches(schema types.OID) bool {
 	for _, c := range w.changes {
 		o := c.object

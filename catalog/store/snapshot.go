@@ -11,7 +11,7 @@ import (
 	"datapunk/types"
 )
 
-// snapshot is a database's catalog at one version, under a transaction's changes.
+// snapshot implements catalog.Snapshot. It may include a transaction's uncommitted changes.
 type snapshot struct {
 	version  uint64
 	database types.OID
@@ -120,7 +120,7 @@ func (s *snapshot) RelationNamed(schema types.OID, name string) *desc.Relation {
 	return r
 }
 
-// Count is how many objects of a class there are.
+// Count implements catalog.Snapshot.
 func (s *snapshot) Count(class types.OID) int {
 	if class != desc.ClassProc { // whose number only decides how the registry of functions is built
 		s.noteList(class)
@@ -128,7 +128,7 @@ func (s *snapshot) Count(class types.OID) int {
 	return s.in(class).counts[class]
 }
 
-// Holder is the relation that a constraint, column default or rule belongs to.
+// Holder implements catalog.Snapshot.
 func (s *snapshot) Holder(oid types.OID) *desc.Relation {
 	if oid == 0 {
 		return nil
@@ -140,7 +140,7 @@ func (s *snapshot) Holder(oid types.OID) *desc.Relation {
 	return nil
 }
 
-// Stored is the table that has a storage, or nil.
+// Stored implements catalog.Snapshot.
 func (s *snapshot) Stored(storage uint32) *desc.Relation {
 	s.noteUntracked()
 	return s.own.stored.at(storage)
@@ -148,15 +148,14 @@ func (s *snapshot) Stored(storage uint32) *desc.Relation {
 
 func (s *snapshot) Typing() any { return s.own.types }
 
-// memo is something computed from a database's objects and the shared ones.
+// memo is a cached value derived from a database's objects and the shared objects.
 type memo struct {
 	shared any // identifies the shared objects
 	once   sync.Once
 	value  any
 }
 
-// Memo computes once for each state of the catalog; a change of shared objects makes
-// what was kept useless.
+// Memo implements catalog.Snapshot. A change to the shared objects also invalidates the value.
 func (s *snapshot) Memo(key any, make func() any) any {
 	return s.memo(&s.own.memos, s.shared, key, make)
 }

@@ -99,7 +99,7 @@ func (c *stamping) object(o desc.Object) (tracked bool) {
 		return o.Temp
 	case *desc.Comment:
 		return len(o.Labels) == 0
-	case *desc.Database: // Dependencies has the descriptor of its own
+	case *desc.Database: // Dependencies compares its database's descriptor itself
 		return true
 	}
 	return false

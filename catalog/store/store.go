@@ -1,10 +1,9 @@
-// Package store keeps descriptors in kv and hands out snapshots of them.
+// Package store implements the interfaces of package catalog on the key-value store.
 //
-// A descriptor's key is the catalog's storage id, then database (0 for shared
-// objects), class, OID and sub-id, 4 bytes big-endian each; its value is JSON. All
-// of a database's descriptors are held in memory; a commit that changed some
-// publishes a new state before its locks are released, so that whoever is granted
-// a lock reads the catalog as its last holder left it.
+// A descriptor's key is the catalog's storage ID followed by the database (0 for shared objects), class, OID and sub-ID, each
+// as 4 big-endian bytes. Its value is JSON. All descriptors are also held in memory, in immutable states that snapshots share.
+// A commit publishes the new state before it releases its locks, so a transaction that acquires a lock sees the catalog changes
+// of the previous holder.
 package store
 
 import (
@@ -31,7 +30,7 @@ import (
 const (
 	Storage     kv.StorageID = 1 // descriptors
 	CellStorage kv.StorageID = 2 // the OID counter, sequences, row numbers
-	// OriginStorage has how far each replication origin is.
+	// OriginStorage has the progress of each replication origin.
 	OriginStorage kv.StorageID = 5
 	// BuildStorage has the checkpoints of concurrent index builds.
 	BuildStorage kv.StorageID = 9
@@ -39,12 +38,12 @@ const (
 	HistoryStorage kv.StorageID = 11
 )
 
-// Store is the catalogs of a node.
+// Store holds the catalogs of all databases of a node. It implements catalog.Store.
 type Store struct {
 	db      kv.DB
 	system  []desc.Object // in every database, never stored
 	builtin builtin
-	scopes  kv.ScopedDB // is told the database of each storage; or nil
+	scopes  kv.ScopedDB // is informed of each storage's database; may be nil
 	// OnSharedChange, if set before the store is used, is called when a role, database or other shared object changes. It must not
 	// block or call the store.
 	OnSharedChange func()
@@ -62,17 +61,17 @@ type Store struct {
 		changed   map[types.OID]uint64 // the version that last changed each database, and under 0 the shared objects
 		advanced  chan struct{}        // closed by the next version
 	}
-	drafts atomic.Uint64 // how many snapshots had changes of a transaction
+	drafts atomic.Uint64 // counter for the versions of uncommitted snapshots
 }
 
-// builtin is types outside pg_catalog that every database has.
+// builtin indexes the built-in types outside pg_catalog, which every database has.
 type builtin struct {
 	byOID  map[types.OID]*types.Type
 	byName map[desc.Lookup]*types.Type
 }
 
-// Open reads the catalogs of all databases. system are the objects that every
-// database has and nobody can change, domains the types beside types.Builtins.
+// Open loads the catalogs of all databases. system lists the built-in objects of every database, and domains the built-in types
+// that types.Builtins lacks.
 func Open(ctx context.Context, db kv.DB, system []desc.Object, domains ...*types.Type) (*Store, error) {
 	s := &Store{db: db, system: system, builtin: builtin{map[types.OID]*types.Type{}, map[desc.Lookup]*types.Type{}}}
 	for _, t := range domains {
@@ -152,7 +151,7 @@ func (st *state) relation(oid types.OID) *desc.Relation {
 	return r
 }
 
-// Empty tells a node that was never started before.
+// Empty reports whether the catalog has not been bootstrapped yet.
 func (s *Store) Empty() bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -285,13 +284,13 @@ func (s *Store) Version() uint64 {
 	return s.mu.version
 }
 
-// advance begins the next version. The caller holds the mutex.
+// advance increments the version and wakes the callers of Await. The caller holds the mutex.
 func (s *Store) advance() {
 	close(s.mu.advanced)
 	s.mu.version, s.mu.advanced = s.mu.version+1, make(chan struct{})
 }
 
-// Await returns once the version is another than the given one.
+// Await implements catalog.Store.
 func (s *Store) Await(ctx context.Context, version uint64) error {
 	s.mu.RLock()
 	now, advanced := s.mu.version, s.mu.advanced
@@ -307,7 +306,7 @@ func (s *Store) Await(ctx context.Context, version uint64) error {
 	}
 }
 
-// Latest is the newest committed snapshot of a database.
+// Latest implements catalog.Store.
 func (s *Store) Latest(database types.OID) (catalog.Snapshot, error) {
 	return s.latest(database)
 }
@@ -405,28 +404,28 @@ func (s *Store) publish(database types.OID, changes []change) {
 type state struct {
 	objects     layered[desc.ID, desc.Object]
 	names       layered[desc.Lookup, desc.Object]
-	dependents  layered[desc.ID, *dependents]          // by what is needed, Sub 0
-	typed       layered[types.OID, desc.Object]        // relations by their row types, and types; by their arrays too
-	types       *sync.Map                              // OID → *types.Type, made when first asked for; states share it while typed is the same
-	known       *known                                 // the types of all states of the database
-	memos       sync.Map                               // key → *memo, made when first asked for; see snapshot.Memo
+	dependents  layered[desc.ID, *dependents]          // keyed by the referenced object, with Sub 0
+	typed       layered[types.OID, desc.Object]        // maps a type, row type or array of either to its descriptor
+	types       *sync.Map                              // OID → *types.Type, built lazily; shared between states while typed is unchanged
+	known       *known                                 // interns types across all states of the database
+	memos       sync.Map                               // key → *memo, built lazily; see snapshot.Memo
 	lists       sync.Map                               // class → *listing, likewise
-	holders     layered[types.OID, *desc.Relation]     // by their constraints, defaults and rules
+	holders     layered[types.OID, *desc.Relation]     // keyed by the OIDs of their constraints, defaults and rules
 	stored      layered[uint32, *desc.Relation]        // tables by their storages
-	constraints layered[desc.Lookup, int]              // how many of a schema have a name
+	constraints layered[desc.Lookup, int]              // number of constraints with each schema and name
 	parting     []*desc.Relation                       // see noteParting
 	counts      map[types.OID]int                      // of objects, by class
-	latest      atomic.Pointer[latestSnapshot]         // the newest that was asked for
+	latest      atomic.Pointer[latestSnapshot]         // caches the result of Store.latest
 	stamps      layered[types.OID, uint64]             // of relations and types; see noteChange
 	overloads   layered[routineName, overloads]        // likewise, of routines
 	epoch       uint64                                 // the stamp of the last change that stamps does not track
-	definitions *sync.Map                              // like memos, for snapshot.MemoDefinitions; states share it while that is right
+	definitions *sync.Map                              // like memos, for snapshot.MemoDefinitions; shared between states while valid
 	leveled     [compat.Count]atomic.Pointer[snapshot] // the last result of snapshot.At
 
-	routinesAndTypes uint64 // the stamp of the last change to any of them
+	routinesAndTypes uint64 // the stamp of the last change to any routine or type
 }
 
-// dependents is the set of objects that need one; it is shared until written.
+// dependents is the set of objects that depend on one object. States share it, copy-on-write.
 type dependents = layered[desc.ID, bool]
 
 func newState() *state {
@@ -511,7 +510,7 @@ func (st *state) put(o desc.Object) {
 	}
 }
 
-// typesOf lists the types that an object is, or that its rows have.
+// typesOf returns the OIDs of the type or row type that an object defines, and of its array type.
 func typesOf(o desc.Object) []types.OID {
 	switch o := o.(type) {
 	case *desc.Relation:
@@ -524,7 +523,7 @@ func typesOf(o desc.Object) []types.OID {
 	return nil
 }
 
-// parts gives the OIDs of what lies within a relation: constraints and defaults.
+// parts iterates over the OIDs of a relation's subobjects, such as constraints and column defaults.
 func parts(r *desc.Relation) iter.Seq[types.OID] {
 	return func(yield func(types.OID) bool) {
 		for i := range r.Columns {

@@ -12,7 +12,7 @@ import (
 	"datapunk/types"
 )
 
-// span is the keys of a database's descriptors, or of those of some classes.
+// span returns the key range of a database's descriptors in the classes [from, to).
 func span(database, from, to types.OID) kv.Span {
 	key := func(class types.OID) []byte {
 		return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(kv.StoragePrefix(nil, Storage), uint32(database)), uint32(class))
@@ -20,7 +20,7 @@ func span(database, from, to types.OID) kv.Span {
 	return kv.Span{Start: key(from), End: key(to)}
 }
 
-// rows calls fn with those of a scan, and closes it.
+// rows calls fn for each row of a scan, and closes the scan.
 func rows(ctx context.Context, scan kv.Scanner, fn func(b *kv.Batch, i int) error) error {
 	defer scan.Close()
 	for batch := new(kv.Batch); ; {
@@ -35,8 +35,8 @@ func rows(ctx context.Context, scan kv.Scanner, fn func(b *kv.Batch, i int) erro
 	}
 }
 
-// Then is the catalog of a database as a view of the past sees it. Roles and the other shared objects are those of now, and
-// beside them those that are gone since, since objects of then may name them.
+// Then implements catalog.Store. It uses the current roles and other shared objects, plus those dropped since, which the old
+// objects may reference.
 func (s *Store) Then(ctx context.Context, view kv.View, database types.OID) (catalog.Snapshot, error) {
 	now, err := s.latest(0) // the database may be gone
 	if err != nil {
@@ -65,8 +65,8 @@ func (s *Store) Then(ctx context.Context, view kv.View, database types.OID) (cat
 	return then, nil
 }
 
-// Drops lists, by their OID, when the relations of a database were dropped that were so after a timestamp. The store must
-// still have what was there then.
+// Drops returns the drop timestamp, by OID, of each relation of a database that was dropped after since. The versions of that
+// time must not have been garbage collected.
 func Drops(ctx context.Context, view kv.View, database types.OID, since kv.Timestamp) (map[types.OID]kv.Timestamp, error) {
 	drops := map[types.OID]kv.Timestamp{}
 	scan := view.Scan(span(database, desc.ClassRelation, desc.ClassRelation+1), kv.ScanOptions{Since: since, Versions: true})
@@ -78,7 +78,7 @@ func Drops(ctx context.Context, view kv.View, database types.OID, since kv.Times
 	})
 }
 
-// ObjectIn is an object as a view sees it, or nil.
+// ObjectIn reads an object's descriptor through a view. It returns nil if there is none.
 func ObjectIn(ctx context.Context, view kv.View, database types.OID, id desc.ID) (desc.Object, error) {
 	value, found, err := view.Get(ctx, objectKey(database, id))
 	if !found {
@@ -87,8 +87,8 @@ func ObjectIn(ctx context.Context, view kv.View, database types.OID, id desc.ID)
 	return decode(id.Class, value)
 }
 
-// Dropped lists the relations and schemas of a database that an entry of the stream drops: each as it was at its drop, and as it was
-// before the entry. What the entry has made itself is not among them, since no moment has it.
+// Dropped returns the relations and schemas of a database that a stream entry drops, each both as it was when dropped and as it
+// was before the entry. It omits objects that the same entry created, since no snapshot contains them.
 func Dropped(e *kv.Entry, database types.OID) (list []desc.Object, err error) {
 	own := span(database, 0, 0).Start
 	own = own[:len(own)-4] // a class comes next

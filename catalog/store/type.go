@@ -6,9 +6,8 @@ import (
 	"datapunk/types"
 )
 
-// Type finds a type: PostgreSQL's own, a relation's row type, a user's, or an array of
-// one. There is one *types.Type of an OID in each state of a catalog, and in all states in
-// which the type is the same.
+// Type implements catalog.Snapshot. It returns the same *types.Type for an OID in all catalog states in which the type is
+// unchanged.
 func (s *snapshot) Type(oid types.OID) *types.Type {
 	if t := types.Builtin(oid); t != nil || oid == 0 {
 		return t
@@ -50,7 +49,7 @@ func (s *snapshot) Type(oid types.OID) *types.Type {
 	return kept.(*types.Type)
 }
 
-// The functions of users' types (pg_proc) that differ from those of their base.
+// The I/O functions (pg_proc) of enums, domains, shell types, ranges and multiranges.
 const (
 	enumIn, enumOut, enumRecv, enumSend types.OID = 3506, 3507, 3532, 3533
 	domainIn, domainRecv                types.OID = 2597, 2598
@@ -72,7 +71,7 @@ func (s *snapshot) rangeType(d *desc.Type) *types.Type {
 	return t
 }
 
-// multirange takes the layout of its ranges.
+// multirange builds a multirange type, which has the layout of its range type.
 func (s *snapshot) multirange(d *desc.Type) *types.Type {
 	parts := s.Type(d.Parts)
 	t := *parts
@@ -81,7 +80,7 @@ func (s *snapshot) multirange(d *desc.Type) *types.Type {
 	return &t
 }
 
-// baseType takes the layout of the built-in type that it is like.
+// baseType builds a base type, which has the layout of the type that implements it.
 func (s *snapshot) baseType(d *desc.Type) *types.Type {
 	def := d.Base
 	if def.Like == 0 {
@@ -109,7 +108,7 @@ func enum(d *desc.Type) *types.Type {
 	return t
 }
 
-// domain takes the layout of its base.
+// domain builds a domain, which has the layout of its base type.
 func (s *snapshot) domain(d *desc.Type) *types.Type {
 	def := d.Domain
 	base := s.Type(def.Base)
@@ -150,7 +149,7 @@ func (s *snapshot) TypeNamed(schema types.OID, name string) *types.Type {
 	return s.arrayNamed(schema, name)
 }
 
-// declared finds the type that a statement has given a name, so no array. It is 0 if there is none.
+// declared returns the OID of the type or row type that was declared with a name, or 0. It does not find array types.
 func (s *snapshot) declared(schema types.OID, name string) types.OID {
 	if d := s.Find(desc.Lookup{Class: desc.ClassType, Namespace: schema, Name: name}); d != nil {
 		return d.ID().OID

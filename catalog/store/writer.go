@@ -14,21 +14,21 @@ import (
 	"datapunk/types"
 )
 
-// uncommitted marks the version of a snapshot that holds a transaction's own
-// changes. No other snapshot has the same one, so that what is kept for it fits nothing else.
+// uncommitted is set in the version of a snapshot that includes a transaction's own changes. Each such version is unique, so a
+// value cached for it matches no other snapshot.
 const uncommitted = 1 << 63
 
 func (s *Store) draft() uint64 { return uncommitted | s.drafts.Add(1) }
 
-// change is one object put, or (nil) deleted.
+// change is the creation or replacement of an object or, if object is nil, its deletion.
 type change struct {
 	database types.OID
 	id       desc.ID
 	object   desc.Object
-	waits    bool // it is not written to the transaction yet
+	waits    bool // buffered: not yet written to the transaction
 }
 
-// writer is one transaction's change set.
+// writer implements catalog.Writer.
 type writer struct {
 	store    *Store
 	database types.OID
@@ -49,7 +49,7 @@ type markedView struct {
 	view *snapshot
 }
 
-// Begin starts a change set on top of the latest version.
+// Begin implements catalog.Store.
 func (s *Store) Begin(database types.OID, txn kv.Txn) (catalog.Writer, error) {
 	w := &writer{store: s, database: database, txn: txn, timeout: new(int64)}
 	return w, w.Refresh()
@@ -132,7 +132,7 @@ func (w *writer) RollbackTo(mark int) {
 	}
 }
 
-// add notes a change, visible in a new snapshot at once.
+// add records a change, and replaces the view by one that includes it.
 func (w *writer) add(c change) {
 	w.changes = append(w.changes, c)
 	v := *w.view
@@ -146,8 +146,8 @@ func (w *writer) add(c change) {
 	}
 }
 
-// settled puts the commit's timestamp where relations wait for it, and takes off types
-// what counts within their transaction alone.
+// settled finalizes the changes at commit. It replaces desc.Pending by the commit timestamp, and clears the New flag of enum
+// labels.
 func settled(changes []change, ts kv.Timestamp) []change {
 	for i := range lastOfEach(changes) {
 		switch o := changes[i].object.(type) {
@@ -162,7 +162,7 @@ func settled(changes []change, ts kv.Timestamp) []change {
 	return changes
 }
 
-// committed is a moment that may have waited for the commit.
+// committed returns ts if moment is desc.Pending, and otherwise moment.
 func committed(moment uint64, ts kv.Timestamp) uint64 {
 	if moment == desc.Pending {
 		return uint64(ts)
@@ -177,14 +177,14 @@ func (w *writer) Lock(ctx context.Context, id desc.ID) error {
 	return w.Refresh()
 }
 
-// claim locks an object that is about to be written. It fails if another transaction has committed a version of it that
-// this one has not seen, since that version would be lost. source is what the new one is a copy of, if that is known.
+// claim locks an object that is about to be written. To prevent a lost update, it fails if another transaction has committed a
+// version that this one has not seen. source is the descriptor from which the new version was cloned, or nil if unknown.
 func (w *writer) claim(ctx context.Context, id desc.ID, source desc.Object) error {
-	if id.Class == desc.ClassStatistics || desc.CommentedClass(id.Class) != 0 { // each replaces the last one whole
+	if id.Class == desc.ClassStatistics || desc.CommentedClass(id.Class) != 0 { // the last writer wins
 		return nil
 	}
 	seen := w.base.in(id.Class).objects.at(id)
-	if seen == nil && source == nil || seen != w.view.in(id.Class).objects.at(id) { // it is new, or this transaction's by now
+	if seen == nil && source == nil || seen != w.view.in(id.Class).objects.at(id) { // new, or already written by this transaction
 		return nil
 	}
 	if err := w.txn.LockRow(ctx, objectKey(w.database, id), kv.Exclusive, kv.Wait{Timeout: *w.timeout}); err != nil {
@@ -203,7 +203,7 @@ func (w *writer) claim(ctx context.Context, id desc.ID, source desc.Object) erro
 	return nil
 }
 
-// sourceOf is the stored version that a relation is a copy of, or nil.
+// sourceOf returns the stored descriptor from which a relation was cloned, or nil.
 func sourceOf(o desc.Object) desc.Object {
 	if r, ok := o.(*desc.Relation); ok && r.Original() != nil {
 		return r.Original()
@@ -247,8 +247,9 @@ func (w *writer) write(ctx context.Context, o desc.Object) error {
 
 func (w *writer) PutOff() { w.putsOff = true }
 
-// mayWait tells a version that need not be written before the commit. The transaction has written an earlier one, and so holds the
-// object's lock. Readers of the stream need the catalog by which each row was written; but no row has a label that is new.
+// mayWait reports whether the write of a descriptor can be deferred until the commit. The transaction must have written an
+// earlier version, and so hold the object's lock. Readers of the change stream need the catalog under which each row was
+// written, but no row can contain a new enum label.
 func (w *writer) mayWait(o desc.Object) bool {
 	id := o.ID()
 	before := w.view.in(id.Class).objects.at(id)
@@ -286,7 +287,7 @@ func (s *Store) HoldCommits(ctx context.Context, txn kv.Txn, database types.OID)
 	return txn.LockRow(ctx, commitKey(database), kv.Exclusive, kv.Wait{})
 }
 
-// lastOfEach gives the places of the changes that no later one replaces, from the end.
+// lastOfEach iterates backwards over the indexes of the last change to each object.
 func lastOfEach(changes []change) iter.Seq[int] {
 	return func(yield func(int) bool) {
 		seen := map[desc.ID]bool{}
@@ -310,7 +311,7 @@ func (w *writer) Delete(ctx context.Context, id desc.ID) error {
 // OIDCell is the key of the cell that has the next OID.
 func OIDCell() []byte { return append(kv.StoragePrefix(nil, CellStorage), "oid"...) }
 
-// NewOID allots an OID from the node's counter.
+// NewOID allocates an OID from the node's counter.
 func (w *writer) NewOID(ctx context.Context) (types.OID, error) {
 	var oid uint32
 	err := w.txn.UpdateCell(ctx, OIDCell(), func(old kv.Cell) (kv.Cell, error) {
@@ -385,7 +386,7 @@ func (s *Store) forget(database types.OID) {
 	s.advance()
 }
 
-// Bootstrap writes the objects of a new node: database 0 holds the shared ones.
+// Bootstrap writes the initial objects of a new node, by database. Database 0 has the shared objects.
 func (s *Store) Bootstrap(ctx context.Context, txn kv.Txn, objects map[types.OID][]desc.Object) error {
 	for database, list := range objects {
 		var changes []change
