@@ -74,7 +74,7 @@ func parameterGrants() Table {
 	}}
 }
 
-// functionGrants are the functions that not everybody may execute.
+// functionGrants has the ACLs of the built-in functions that PUBLIC may not execute.
 var functionGrants = sync.OnceValue(func() map[types.OID][]desc.Grant {
 	m := map[types.OID][]desc.Grant{}
 	text, err := factFiles.ReadFile("facts/proc_acl.tsv")
@@ -117,7 +117,7 @@ func GrantsOn(s catalog.Snapshot, on desc.ID) []desc.Grant {
 	return nil
 }
 
-// OwnerOf is whose a function is: one of the system's own may have been given away.
+// OwnerOf returns the owner of a function. A built-in one may have been reassigned.
 func OwnerOf(s catalog.Snapshot, function, owner types.OID) types.OID {
 	if g, ok := s.Get(desc.GrantsClass(desc.ClassProc), function).(*desc.ObjectGrants); ok && g.Owner != 0 {
 		return g.Owner
@@ -125,7 +125,7 @@ func OwnerOf(s catalog.Snapshot, function, owner types.OID) types.OID {
 	return owner
 }
 
-// GrantedOwn are the functions, types, languages and tablespaces of the system's own whose privileges or owner were changed.
+// GrantedOwn returns the built-in functions, types, languages and tablespaces whose privileges or owner were changed.
 func GrantedOwn(s catalog.Snapshot) (list []*desc.ObjectGrants) {
 	for _, class := range []types.OID{desc.ClassProc, desc.ClassType, desc.ClassLanguage, desc.ClassTablespace} {
 		for o := range s.All(desc.GrantsClass(class)) {

@@ -81,7 +81,7 @@ func addIndexAttributes(r *Rows, s *Source, c *desc.Relation) {
 		}
 		mod := k.Mod
 		if c.Index.Method == "hash" {
-			oid, mod = types.OIDInt4, -1 // what it hashes to
+			oid, mod = types.OIDInt4, -1 // the type of the hash
 		}
 		add(k.Column, k.Name, oid, mod, keyCollation(s, k.Type, k.Collation), k.Statistics)
 	}

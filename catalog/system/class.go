@@ -24,7 +24,7 @@ const (
 	spgist types.OID = 4000
 )
 
-// methods are those of the facts, by name.
+// methods maps the names of the built-in access methods to their OIDs.
 var methods = sync.OnceValue(func() map[string]types.OID {
 	byName := map[string]types.OID{}
 	for _, row := range factRows("pg_am") {
@@ -123,7 +123,7 @@ func addClass(r *Rows, s *Source, c *desc.Relation) {
 		frozenXID, minMXID, aclOf(s, c.Grants), PortableOptions(c.Options), bound, 0)
 }
 
-// hasSubclass tells whether a table has children, or an index is attached to an index.
+// hasSubclass reports whether a table has children, or an index is attached to an index.
 func hasSubclass(s *Source, c *desc.Relation) bool {
 	if c.Index == nil {
 		return len(c.Children) > 0
@@ -139,8 +139,8 @@ func hasSubclass(s *Source, c *desc.Relation) bool {
 	})
 }
 
-// FileNode is relfilenode, 0 for a relation that keeps nothing. No two of a database have the same: those of users lie above
-// the OIDs of the system's, and an index that is its table's own rows has a mark.
+// FileNode returns a relation's relfilenode, or 0 if it has no storage. It is unique in a database: the values of user
+// relations are above the system's OIDs, and an index that shares its table's storage has a marker bit.
 func FileNode(s catalog.Snapshot, c *desc.Relation) types.OID {
 	const ownRows = 1 << 31
 	table := c
@@ -282,7 +282,7 @@ func attrdefs() Table {
 	})
 }
 
-// sorted gives the keys of a map in order.
+// sorted returns the keys of a map in order.
 func sorted[K cmp.Ordered, V any](m map[K]V) []K {
 	keys := make([]K, 0, len(m))
 	for k := range m {
@@ -292,8 +292,8 @@ func sorted[K cmp.Ordered, V any](m map[K]V) []K {
 	return keys
 }
 
-// PortableOptions are the storage parameters that PostgreSQL knows too: dumps have them, which are to be read there. Those of
-// incremental views, partitioning, compression, organization and distribution stay, since a restored relation would otherwise behave
+// PortableOptions returns the storage parameters that PostgreSQL knows too, so that it can read dumps. It also keeps those of
+// incremental views, partitioning, compression, organization and distribution, since a restored relation would otherwise behave
 // differently.
 func PortableOptions(options []string) (out []string) {
 	kept := []string{desc.IncrementalParameter, desc.KeepDroppedParameter, partition.AutoParameter, partition.GlobalParameter,

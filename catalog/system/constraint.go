@@ -82,7 +82,7 @@ func addConstraints(r *Rows, s *Source, c *desc.Relation) {
 	}
 }
 
-// inherited counts the parents of a constraint that is a part of another, or none.
+// inherited returns coninhcount for a constraint with the given parent: 1, or 0 if there is none.
 func inherited(parent types.OID) int {
 	if parent != 0 {
 		return 1
@@ -135,7 +135,7 @@ const (
 
 const checkUnique types.OID = 1250 // and of those of deferrable unique constraints
 
-// rechecked tells whether a table has a deferrable unique constraint.
+// rechecked reports whether a table has a deferrable unique constraint.
 func rechecked(c *desc.Relation) bool {
 	for i := range c.Uniques {
 		if c.Uniques[i].Deferrable {
@@ -156,9 +156,8 @@ const (
 	onUpdateB = 16
 )
 
-// TriggerOID numbers the four triggers that a foreign key has in PostgreSQL. They
-// exist only as rows here; the numbers are from the upper half, which is given to
-// nothing else.
+// TriggerOID returns the OID of one of the four triggers that a foreign key has in PostgreSQL. Here they exist only as catalog
+// rows. Their OIDs are in the upper half of the range, which nothing else uses.
 func TriggerOID(constraint types.OID, n int) types.OID {
 	return 1<<31 | constraint<<2&(1<<31-1) | types.OID(n)
 }
@@ -166,13 +165,13 @@ func TriggerOID(constraint types.OID, n int) types.OID {
 // WhichTrigger is the n of such a number.
 func WhichTrigger(oid types.OID) int { return int(oid & 3) }
 
-// hasTrigger tells which of the four a key has. The copy for a partition has those of that partition's side alone.
+// hasTrigger reports whether a foreign key has trigger n of the four. A partition's copy has only the triggers of its own side.
 func hasTrigger(k *desc.ForeignKey, n int) bool {
 	return !k.NotEnforced && (k.Parent == 0 || k.Guard == (n < 2))
 }
 
-// triggers is pg_trigger: users' triggers, and those by which foreign keys are checked. Of these only
-// checks wait for the end of a transaction, never an action but NO ACTION.
+// triggers implements pg_trigger, with users' triggers and those of foreign keys. Of the latter, only checks and NO ACTION are
+// deferrable.
 func triggers() Table {
 	return relations("pg_trigger", "tgrelid", func(r *Rows, s *Source, c *desc.Relation) {
 		add := func(k *desc.ForeignKey, n int, relation, other, function types.OID, event int, deferrable bool) {
@@ -223,7 +222,7 @@ func triggers() Table {
 	})
 }
 
-// triggerArgs is pg_trigger.tgargs: each argument with a zero byte behind it.
+// triggerArgs returns pg_trigger.tgargs: the arguments, each terminated by a zero byte.
 func triggerArgs(t *desc.TriggerDef) []byte {
 	b := []byte{}
 	for _, a := range t.Args {

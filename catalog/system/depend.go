@@ -11,7 +11,7 @@ import (
 
 const classTrigger, classCast types.OID = desc.ClassTrigger, 2605
 
-// depends is pg_depend. What the program itself is made of is pinned, and has no rows.
+// depends implements pg_depend. Built-in objects are pinned, and have no rows.
 func depends() Table {
 	add := func(r *dependencies, from, on desc.ID, kind byte) {
 		*r = append(*r, dependency{from, on, kind})
@@ -20,7 +20,7 @@ func depends() Table {
 	column := func(relation types.OID, n int16) desc.ID {
 		return desc.ID{Class: desc.ClassRelation, OID: relation, Sub: n}
 	}
-	// part is of a partition, whose table it goes with, and of the whole.
+	// part adds the dependencies of a partition's object on its parent object and on its table.
 	part := func(r *dependencies, from, whole desc.ID, table types.OID) {
 		add(r, from, whole, 'P')
 		add(r, from, object(desc.ClassRelation, table), 'S')
@@ -321,7 +321,7 @@ func mentioned(text string) []int16 {
 	return list
 }
 
-// constraintIndex tells an index that keeps a constraint.
+// constraintIndex reports whether an index enforces a constraint.
 func constraintIndex(s *Source, c *desc.Relation) bool {
 	t := s.Relation(c.Index.Table)
 	if t == nil {

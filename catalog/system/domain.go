@@ -9,7 +9,7 @@ import (
 	"datapunk/types"
 )
 
-// Domain is how a domain is made, nil for a type that is none.
+// Domain returns the definition of a domain, or nil for any other type.
 func Domain(s catalog.Snapshot, oid types.OID) *desc.DomainDef {
 	if t, ok := s.Get(desc.ClassType, oid).(*desc.Type); ok {
 		return t.Domain

@@ -7,10 +7,10 @@ import (
 	"datapunk/types"
 )
 
-// Catalogs show expressions in stored form, for pg_get_expr to print. Where the columns of one are not those of the
-// relation that pg_get_expr is told, or it is no stored expression, a word before it says so.
+// The system catalogs show expressions in stored form, for pg_get_expr to print. A prefix marks one whose columns are not those
+// of the relation passed to pg_get_expr, or that is not a stored expression.
 
-// ExpressionKind is what an expression of a catalog is.
+// ExpressionKind is the prefix of such an expression.
 type ExpressionKind string
 
 // The kinds; an expression without a word is one over its relation's columns.
@@ -22,7 +22,7 @@ const (
 	AsShown    ExpressionKind = "@shown"  // printed already
 )
 
-// Marked puts the kind before an expression, and whose it is.
+// Marked prefixes an expression with its kind and the OID of its object.
 func Marked(kind ExpressionKind, of types.OID, text string) any {
 	if text == "" && kind != BoundOf {
 		return nil

@@ -10,14 +10,14 @@ import (
 	"datapunk/types"
 )
 
-// BtreeGist has operator classes by which gist indexes keep values without an extent. They are the same in
-// every database, and count where it is installed; what else it has its script makes (ext/btree_gist).
+// BtreeGist is the extension with the GiST operator classes for scalar types. The classes are built in, and take effect in the
+// databases where it is installed. Its script creates its other objects (ext/btree_gist).
 const BtreeGist = "btree_gist"
 
 // Available is an extension that may be installed.
 type Available struct{ Name, Version, Comment string }
 
-// Extensions are those that have no script, besides PL/pgSQL: functions alone.
+// Extensions lists the extensions without a script, other than PL/pgSQL. They consist only of functions.
 var Extensions = []Available{
 	{"uuid-ossp", "1.1", "generate universally unique identifiers (UUIDs)"},
 }
@@ -72,7 +72,7 @@ var added = sync.OnceValue(func() map[string][][]string {
 	return rows
 })
 
-// schemaColumn is where the tables of classes and families have their schema.
+// schemaColumn is the index of the schema column in pg_opclass and pg_opfamily.
 const schemaColumn = 3
 
 // installed is btree_gist in a database, or nil.
@@ -81,12 +81,12 @@ func installed(s catalog.Snapshot) *desc.Extension {
 	return e
 }
 
-// Provided tells whether a database has an operator class.
+// Provided reports whether a database has an operator class.
 func Provided(s catalog.Snapshot, class types.OID) bool {
 	return class != 0 && (!Extended(class) || installed(s) != nil)
 }
 
-// Extended tells the operator classes of btree_gist.
+// Extended reports whether an operator class belongs to btree_gist.
 func Extended(class types.OID) bool {
 	_, ok := indexOperators().extended[class]
 	return ok

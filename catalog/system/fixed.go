@@ -12,17 +12,17 @@ import (
 //go:embed facts/*.tsv facts/*/*.tsv
 var factFiles embed.FS
 
-// fixedNames are the tables whose rows are facts, a column a field.
+// fixedNames lists the tables whose rows are loaded from the embedded files.
 var fixedNames = []string{"pg_am", "pg_amop", "pg_amproc", "pg_conversion", "pg_init_privs", "pg_language", "pg_opclass", "pg_opfamily", "pg_tablespace",
 	"pg_ts_config", "pg_ts_config_map", "pg_ts_dict", "pg_ts_parser", "pg_ts_template",
 	"sql_features", "sql_implementation_info", "sql_parts", "sql_sizing"}
 
-// Kind is a kind of object of which the system has its own. Its catalog's columns begin with number and name.
+// Kind is a kind of object that has built-in instances. The first columns of its catalog are the OID and the name.
 type Kind struct {
 	Word     string
 	InSchema bool // the schema is the third column
 	table    string
-	// Visible is what function.Names calls the kind.
+	// Visible is the kind's name in function.Names.Visible.
 	Visible string
 }
 

@@ -78,7 +78,7 @@ func IndexParts(c catalog.Snapshot, index *desc.Relation) []*desc.Relation {
 	return out
 }
 
-// PartitionParent is what a partition, or a part of an index, belongs to, or nil.
+// PartitionParent returns the parent of a partition or of a partition's index, or nil.
 func PartitionParent(c catalog.Snapshot, r *desc.Relation) *desc.Relation {
 	switch {
 	case r.Bound != nil && !r.Leaves(c):

@@ -27,7 +27,7 @@ func levelQuery(view, base *desc.Relation) string {
 		schema = "information_schema"
 	}
 	query := views.Query(view.Level.String()+"/"+schema, view.Name)
-	if query == "" { // that of 15 serves, as it does for SELECT * from a reshaped view
+	if query == "" { // the definition of 15 applies, as it does for SELECT * from a reshaped view
 		return view.View.Query
 	}
 	if base != nil {

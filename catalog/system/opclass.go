@@ -20,7 +20,7 @@ type opclass struct {
 	input       types.OID // the type it indexes
 }
 
-// operators are what the facts of access methods say, for looking up.
+// operators indexes the built-in operator classes and their members.
 type operators struct {
 	defaults map[[2]types.OID]opclass   // by method and type
 	named    map[types.OID][]opclass    // by method
@@ -62,15 +62,15 @@ var indexOperators = sync.OnceValue(func() *operators {
 	return o
 })
 
-// Ordering is what an operator is in a btree family.
+// Ordering is an operator's role in a B-tree operator family.
 type Ordering struct {
 	Family   types.OID
-	Strategy int       // 0: there is no such family
+	Strategy int       // 0 if it is in no such family
 	Strict   types.OID // of an operator that orders: the one that leaves equal values out
 	Equal    types.OID
 }
 
-// orderings finds what operators are in the first btree family that has them.
+// orderings has each operator's role in the first B-tree family that contains it.
 var orderings = sync.OnceValue(func() map[types.OID]Ordering {
 	const equal = 3
 	families, all := map[[3]types.OID]*[6]types.OID{}, map[types.OID]Ordering{}
@@ -100,7 +100,7 @@ var orderings = sync.OnceValue(func() map[types.OID]Ordering {
 	return all
 })
 
-// OrderingOf tells what an operator is in a btree family.
+// OrderingOf returns an operator's role in a B-tree family.
 func OrderingOf(operator types.OID) Ordering { return orderings()[operator] }
 
 // Member is an operator that an operator class has for its own type.
@@ -109,8 +109,8 @@ type Member struct {
 	Operator types.OID
 }
 
-// Classes gives PostgreSQL's own operator classes of a method that are not for searching alone: the type that
-// each is for, and its operators.
+// Classes calls fn for each built-in operator class of an access method, except those of btree_gist, with its input type and
+// operators.
 func Classes(method types.OID, fn func(class, input types.OID, operators []Member) (more bool)) {
 	o := indexOperators()
 	for _, c := range o.named[method] {
@@ -132,7 +132,7 @@ var ownMembers = sync.OnceValue(func() map[[2]types.OID][]Member {
 	return members
 })
 
-// addMembers adds what users' operator classes and families are to the tables of facts.
+// addMembers adds the members of user-defined operator classes and families to pg_amop or pg_amproc.
 func addMembers(r *Rows, s *Source, table string) {
 	add := func(f *desc.OperatorFamily, family types.OID) {
 		if table == "pg_amop" {
@@ -173,8 +173,8 @@ const (
 // requiredFunctions are the support functions without which an access method cannot use a class.
 var requiredFunctions = map[string][]int16{"btree": {1}, "hash": {1}, "gist": {1, 2, 5, 6, 7}, "gin": {2, 3}, "spgist": {1, 2, 3, 4, 5}}
 
-// memberNeeds gives what the members of users' operator classes and families depend on. A class keeps what it cannot
-// be without; anything else is the family's and may go alone.
+// memberNeeds reports the dependencies of the members of user-defined operator classes and families. A member that a class
+// requires depends on the class. Any other belongs to the family, and can be dropped separately.
 func memberNeeds(s *Source, add func(member, on desc.ID, deptype byte)) {
 	type input struct{ family, of types.OID }
 	classes := map[input]types.OID{}
@@ -252,8 +252,7 @@ func keyType(t *types.Type) types.OID {
 	return t.OID
 }
 
-// OperatorClass is the operator class by which a method indexes a type: that of a
-// name, or the default.
+// OperatorClass returns an access method's operator class for a type: the named one, or the default.
 func OperatorClass(method types.OID, t *types.Type, name string) types.OID {
 	o := indexOperators()
 	if name != "" {
@@ -271,7 +270,7 @@ func DefaultClass(method, t types.OID) string {
 	return indexOperators().defaults[[2]types.OID{method, t}].name
 }
 
-// usual is a type's default class: its own, or that of the type whose it shares.
+// usual returns a type's default operator class, which may be that of a type that it shares one with.
 func (o *operators) usual(method types.OID, t *types.Type) opclass {
 	if c, ok := o.defaults[[2]types.OID{method, t.Root().OID}]; ok {
 		return c
@@ -279,8 +278,8 @@ func (o *operators) usual(method types.OID, t *types.Type) opclass {
 	return o.defaults[[2]types.OID{method, keyType(t)}]
 }
 
-// NamedClass finds the operator class that an index names for a key of a type: usual tells
-// that it is the type's default one, fits that it takes the type at all. 0 is none.
+// NamedClass returns the named operator class of an access method, or 0. usual reports that it is the default for type t, and
+// fits that it accepts t.
 func NamedClass(method types.OID, t *types.Type, name string) (class types.OID, usual, fits bool) {
 	o := indexOperators()
 	for _, c := range o.named[method] {
@@ -297,7 +296,8 @@ func ClassInput(class types.OID) types.OID { return indexOperators().byOID[class
 // ClassName is the name of an operator class, "" for none.
 func ClassName(class types.OID) string { return indexOperators().byOID[class].name }
 
-// OrderedAs is the type as whose values a class for one type orders those of another, 0 if that is their own order.
+// OrderedAs returns the type whose order a class with the given input type applies to values of t, or 0 if that is their own
+// order.
 func OrderedAs(method types.OID, t *types.Type, input types.OID) types.OID {
 	if indexOperators().usual(method, t).input == input {
 		return 0
@@ -327,7 +327,7 @@ func StrategyIn(s catalog.Snapshot, class, operator types.OID) int {
 	return Strategy(class, operator)
 }
 
-// OrderingIn is the number of an operator by which a user's class orders, 0 if it has none.
+// OrderingIn returns the strategy number of an ordering operator in a user-defined class, or 0.
 func OrderingIn(s catalog.Snapshot, class, operator types.OID) int {
 	if c, own := s.Get(desc.ClassOpClass, class).(*desc.OperatorClass); own {
 		return memberOf(s, c, operator, true)
@@ -348,9 +348,8 @@ func memberOf(s catalog.Snapshot, c *desc.OperatorClass, operator types.OID, ord
 	return 0
 }
 
-// Strategy is the number that an operator has in the family of an operator class, whose indexes
-// are searched by it; 0 if it has none. In those of spgist and brin it has the number that it has for
-// gist, by whose kind they are kept (catalog/access).
+// Strategy returns the strategy number of a search operator in a class's family, or 0. For SP-GiST and BRIN it returns the GiST
+// number, since the GiST implementation stores those indexes (catalog/access).
 func Strategy(class, operator types.OID) int {
 	o := indexOperators()
 	c := o.byOID[class]
@@ -408,7 +407,7 @@ func PartitionHash(k *desc.PartitionKey) types.OID {
 // AccessMethod is the number of an access method.
 func AccessMethod(name string) types.OID { return method(name) }
 
-// Compares tells whether a btree index on keys of a type finds values of another.
+// Compares reports whether a btree index on keys of a type finds values of another.
 func Compares(key, value *types.Type) bool {
 	o := indexOperators()
 	if key, value = key.Root(), value.Root(); (key.Kind == types.Enum || key.Kind == types.Composite || key.Subtype != nil) && key.OID != value.OID {
@@ -428,8 +427,7 @@ func Equated(key, value *types.Type) (left, right types.OID) {
 	return left, right
 }
 
-// EqualOperator is the operator that tells whether a key equals a value, 0 if there is
-// none between these types.
+// EqualOperator returns the equality operator between a key's type and a value's type, or 0.
 func EqualOperator(key, value *types.Type) types.OID {
 	o := indexOperators()
 	c, ok := o.defaults[[2]types.OID{btree, keyType(key)}]

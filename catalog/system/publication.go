@@ -47,7 +47,7 @@ type Published struct {
 	By       *desc.PublicationTable // nil if all of its schema, or everything is published
 }
 
-// Publishable tells a table that others can follow.
+// Publishable reports whether a relation can be part of a publication.
 func Publishable(r *desc.Relation) bool {
 	return r.Kind == desc.Table && r.OID >= desc.FirstUser && r.Persistence == desc.Permanent
 }
@@ -65,7 +65,7 @@ func PublishedTables(s catalog.Snapshot, p *desc.Publication) []Published {
 		for above := r; above.Bound != nil; {
 			above = s.Relation(above.Parents[0])
 			of, also := Publishes(s, p, above)
-			if also && p.ViaRoot { // that one stands for it
+			if also && p.ViaRoot { // it is published as that ancestor
 				in = false
 				break
 			}
@@ -80,7 +80,7 @@ func PublishedTables(s catalog.Snapshot, p *desc.Publication) []Published {
 	return list
 }
 
-// Publishes tells whether a publication names a table, or all of its schema.
+// Publishes reports whether a publication names a table, or all of its schema.
 func Publishes(s catalog.Snapshot, p *desc.Publication, r *desc.Relation) (by *desc.PublicationTable, in bool) {
 	if p.AllTables && !isObservation(s, r) || s.Find(desc.PublishedIn(desc.ClassPublicationSchema, p.OID, r.Schema)) != nil {
 		return nil, true
@@ -96,8 +96,8 @@ func isObservation(s catalog.Snapshot, r *desc.Relation) bool {
 	return schema != nil && (schema.Name == "datapunk_lineage" || schema.Name == "datapunk_auto_index") && privilege.Internal(s, r.OID)
 }
 
-// PublishedAs is the table under whose name a publication has the changes of another, and how many levels above that one it
-// is. It is nil if the publication does not have them.
+// PublishedAs returns the table under whose name a publication sends a table's changes, and how many levels above the table
+// that is. It returns nil if they are not published.
 func PublishedAs(c catalog.Snapshot, p *desc.Publication, table *desc.Relation) (as *desc.Relation, height int) {
 	if !Publishable(table) || table.Restoring || table.Partition != nil && !p.ViaRoot {
 		return nil, 0
@@ -114,7 +114,7 @@ func PublishedAs(c catalog.Snapshot, p *desc.Publication, table *desc.Relation) 
 	}
 }
 
-// Identity are the columns by which those who follow a table know its rows; all tells that they are all of them.
+// Identity returns the columns of a table's replica identity. all is set for REPLICA IDENTITY FULL.
 func Identity(s catalog.Snapshot, r *desc.Relation) (columns []int16, all bool) {
 	if r.Replica == 'f' {
 		return nil, true
@@ -140,7 +140,7 @@ func IdentityIndex(s catalog.Snapshot, r *desc.Relation) *desc.Relation {
 	return nil
 }
 
-// Unfollowable tells why a table cannot be changed in a way that a publication has to tell of: "" if it can.
+// Unfollowable returns the reason why a publication prevents a kind of change to a table, or "".
 func Unfollowable(s catalog.Snapshot, r *desc.Relation, change desc.Privilege) (reason string, anonymous bool) {
 	if !Publishable(r) {
 		return "", false
@@ -212,7 +212,8 @@ func subscriptions() Table {
 	}}
 }
 
-// SubscribedTables adds the rows of pg_subscription_rel. No snapshot knows of which tables a copy has begun.
+// SubscribedTables adds the rows of pg_subscription_rel. begun reports whether a table's copy has started, which the catalog
+// does not record.
 func SubscribedTables(r *Rows, s catalog.Snapshot, begun func(*desc.SubscribedTable) bool) {
 	for o := range s.All(desc.ClassSubscribedTable) {
 		t := o.(*desc.SubscribedTable)

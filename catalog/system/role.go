@@ -32,7 +32,7 @@ func PredefinedRoles() []*desc.Role {
 	return append(list, desc.NewerRoles...)
 }
 
-// The predefined roles that the program itself asks for.
+// The predefined roles that Go code refers to.
 const (
 	DatabaseOwner   types.OID = 6171
 	ReadAllSettings types.OID = 3374
@@ -147,7 +147,7 @@ func roleSettings() Table {
 				r.Add(d.OID, 0, d.Config)
 			}
 			for _, role := range sorted(d.RoleConfig) {
-				if n, _ := strconv.ParseUint(role, 10, 32); s.Role(types.OID(n)) != nil { // those of a dropped role count for nothing
+				if n, _ := strconv.ParseUint(role, 10, 32); s.Role(types.OID(n)) != nil { // ignore the settings of a dropped role
 					r.Add(d.OID, types.OID(n), d.RoleConfig[role])
 				}
 			}

@@ -12,7 +12,7 @@ import (
 // Rows collects the rows of a table, value by value in the order of its columns.
 type Rows struct {
 	types []*types.Type
-	cols  []*vector.Vector // nil: not asked for
+	cols  []*vector.Vector // nil for columns that were not requested
 	n     int
 	// places has each column's position among the width values of Add (see valuePlaces); nil if they are the same.
 	places []int
@@ -37,7 +37,7 @@ func newRows(cols []*types.Type, numbers []int16) *Rows {
 
 func (r *Rows) batch() *vector.Batch { return &vector.Batch{Cols: r.cols, N: r.n} }
 
-// Len is how many rows there are.
+// Len returns the number of rows.
 func (r *Rows) Len() int { return r.n }
 
 // Add adds a row: nil is null; numbers of any width, texts, bytes ("char"), and lists
@@ -174,7 +174,7 @@ func (r *Rows) number(v *vector.Vector, n int64) {
 	}
 }
 
-// array makes an array of the rows, whose type is that of a table's.
+// array encodes the rows as an array of a table's row type.
 func (r *Rows) array(rowType types.OID) []byte {
 	e := vector.New(types.Record, r.n)
 	for i := range r.n {
@@ -210,5 +210,5 @@ func orElse[T comparable](x, other T) T {
 	return x
 }
 
-// Type is the type of a column, by place from 0.
+// Type returns the type of the column with 0-based index i.
 func (r *Rows) Type(i int) *types.Type { return r.types[i] }

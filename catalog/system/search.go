@@ -56,7 +56,7 @@ func placedFact(f []string) desc.Placed {
 	return desc.Placed{OID: types.FactOID(f[0]), Name: f[1], Schema: types.FactOID(f[2]), Owner: types.FactOID(f[3])}
 }
 
-// SearchTemplate is by what a template of dictionaries is known to package analyze.
+// SearchTemplate returns the name by which package analyze knows a dictionary template.
 func SearchTemplate(s catalog.Snapshot, template types.OID) string {
 	if t, ok := s.Get(desc.ClassTSTemplate, template).(*desc.SearchTemplate); ok {
 		return t.Lexemes

@@ -46,7 +46,7 @@ type shape struct {
 	named     map[string]*desc.Relation
 	shared    map[types.OID]bool
 	domains   []*types.Type // with their arrays
-	// domainDefs are what the domains are made of.
+	// domainDefs has the definitions of the built-in domains.
 	domainDefs map[types.OID]*desc.DomainDef
 	checks     []domainCheck
 	defaults   map[types.OID]string // of domains
@@ -61,8 +61,8 @@ type domainCheck struct {
 
 var loaded = sync.OnceValue(load)
 
-// Objects lists what every database has: schemas, and the relations of pg_catalog
-// and information_schema with their indexes, and the built-in schema with its views.
+// Objects returns the built-in objects of every database: the schemas, the relations and indexes of pg_catalog and
+// information_schema, and the built-in schema with its views.
 func Objects() []desc.Object { return slices.Concat(loaded().objects, builtins.objects) }
 
 // Relations lists the relations of pg_catalog and information_schema.
@@ -71,7 +71,7 @@ func Relations() []*desc.Relation { return loaded().relations }
 // Domains lists the domains of information_schema and their arrays.
 func Domains() []*types.Type { return loaded().domains }
 
-// Shared tells the relations that belong to no database.
+// Shared reports whether a system relation is shared by all databases.
 func Shared(oid types.OID) bool { return loaded().shared[oid] }
 
 // columnType finds the type of a system column.

@@ -1,19 +1,16 @@
-// Package system is pg_catalog and information_schema: what relations there are
-// (Objects, from the facts of PostgreSQL 15), and the rows of those that are tables.
-// The views are SQL over the tables, in views.
+// Package system implements pg_catalog and information_schema. Objects returns their descriptors, which are loaded from
+// embedded data of PostgreSQL 15. This package computes the rows of the tables; the views are defined in SQL, in package views.
 //
-// A table's rows are computed from a catalog snapshot. Whole tables are built once
-// for a snapshot and kept with it (catalog.Snapshot's Memo), with hash tables on the
-// columns by which they are looked up; a few tables answer a lookup by a relation's
-// OID or name without that, so that the first \d after a change does not pay for all
-// of a large catalog.
+// A table's rows are computed from a catalog snapshot. A whole table is built once and cached in the snapshot
+// (catalog.Snapshot.Memo), with hash indexes on the columns by which it is searched. A few tables answer a lookup by a
+// relation's OID or name directly, so that the first \d after a change does not rebuild a large catalog.
 //
 // Invariants:
 //
-//	Y1  A relation's OID, columns, their order and types are those of facts/*.tsv.
-//	Y2  Rows are a function of the snapshot alone; what changes without it (row
-//	    counts, a sequence's state) is a column of Live or a function called by a view.
-//	Y3  A lookup may give rows too many, never too few: the scan filters again.
+//	Y1  A relation's OID and columns, with their order and types, are those in facts/*.tsv.
+//	Y2  Rows depend only on the snapshot. A value that changes independently of it, such as a row count or a
+//	    sequence's state, is a column of Live, or comes from a function that a view calls.
+//	Y3  A lookup may return extra rows, but never omits one. The scan applies its filter again.
 package system
 
 import (
@@ -28,7 +25,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Source is what rows are made of.
+// Source is the input from which rows are computed.
 type Source struct {
 	catalog.Snapshot
 }
@@ -36,8 +33,8 @@ type Source struct {
 // Table computes the rows of one relation.
 type Table struct {
 	Name string // of the relation, in pg_catalog or information_schema
-	// Own adds the rows that come first: those of what every catalog has. They are made once for all snapshots that have no
-	// privileges on such objects but the usual ones. It may be nil.
+	// Own adds the rows of built-in objects, which come first. They are computed once for all snapshots in which those objects
+	// have their default privileges. It may be nil.
 	Own func(r *Rows, s *Source)
 	// Fill adds all other rows, in PostgreSQL's order where it has one.
 	Fill func(r *Rows, s *Source)
@@ -70,8 +67,8 @@ func relations(name, column string, add func(r *Rows, s *Source, rel *desc.Relat
 		}}}
 }
 
-// Tables lists the tables that the catalog itself can compute; extra ones (of
-// functions, say) come from whoever knows.
+// Tables returns the tables that can be computed from the catalog alone. The caller supplies others, such as those of
+// functions.
 func Tables() []Table {
 	list := []Table{classes(), attributes(), typesTable(), enums(), namespaces(), indexes(), constraints(), attrdefs(),
 		sequences(), defaultGrants(), parameterGrants(), rewrites(), policies(), triggers(), eventTriggers(), publications(), publicationTables(), publicationSchemas(), subscriptions(), origins(), depends(), shdepends(), descriptions(), shdescriptions(), securityLabels(), sharedSecurityLabels(), roles(), members(),
@@ -96,10 +93,10 @@ type table struct {
 	cols   []*types.Type
 	places []int // see valuePlaces
 	width  int
-	own    [compat.Count]atomic.Pointer[vector.Batch] // what Own adds, by the level of the snapshot
+	own    [compat.Count]atomic.Pointer[vector.Batch] // the rows that Own adds, by compatibility level
 }
 
-// newRows begins rows with the columns of the given numbers, or with all for nil.
+// newRows returns an empty row set with the given columns, or with all if numbers is nil.
 func (t *table) newRows(numbers []int16) *Rows {
 	r := newRows(t.cols, numbers)
 	r.places, r.width = t.places, t.width
@@ -152,7 +149,7 @@ func New(tables ...Table) *Catalog {
 	return c
 }
 
-// Estimate is about how many rows a table has.
+// Estimate returns the approximate number of rows in a table.
 func (c *Catalog) Estimate(snapshot catalog.Snapshot, relation types.OID) float64 {
 	e, ok := estimates[snapshot.Relation(relation).Name]
 	own := snapshot.Count(relation) // a row for each object of the class that the table is
@@ -179,7 +176,7 @@ type hashKey struct {
 	columns string
 }
 
-// Rows gives all rows of a table. The batch must not be changed.
+// Rows returns all rows of a table. The batch must not be changed.
 func (c *Catalog) Rows(snapshot catalog.Snapshot, relation *desc.Relation) *vector.Batch {
 	t := c.tables[shapeID{relation.OID, relation.Level}]
 	return snapshot.Memo(t, func() any {
@@ -198,8 +195,8 @@ func (c *Catalog) Collect(relation types.OID, fill func(*Rows) error) (*vector.B
 	return r.batch(), err
 }
 
-// Find gives a batch and those of its rows whose columns have values (and perhaps
-// others, Y3). Of the columns, those of numbers are there, nil for all.
+// Find returns a batch, and those of its rows in which columns equal keys. It may return extra rows (Y3). The batch has the
+// columns in numbers, or all if that is nil.
 func (c *Catalog) Find(snapshot catalog.Snapshot, relation *desc.Relation, numbers, columns []int16, keys []*vector.Vector) (*vector.Batch, []int32) {
 	t := c.tables[shapeID{relation.OID, relation.Level}]
 	for i, n := range columns {
@@ -238,7 +235,7 @@ func appendNumbers(b []byte, list []int16) []byte {
 	return b
 }
 
-// append adds the key's bytes to those of others.
+// append appends the key's encoding to b.
 func (k Key) append(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint64(b, uint64(k.Number))
 	b = append(b, k.Text...)

@@ -9,8 +9,9 @@ import (
 	"datapunk/types"
 )
 
-// Overflow storages have no descriptors, so there are no TOAST relations. But pg_dump and psql look for a table's parameters
-// "toast.…" in the row of one. So pg_class has such a row for each table that was given some, and for no other.
+// Overflow storages have no descriptors, so there are no TOAST relations. But pg_dump and psql read a table's "toast.*"
+// parameters from the pg_class row of its TOAST relation. So pg_class has such a row for exactly the tables with such
+// parameters.
 
 // toastMark makes the OID of that row of the table's.
 const toastMark types.OID = 1 << 31
@@ -52,8 +53,7 @@ func findToast(r *Rows, s *Source, name string) {
 	}
 }
 
-// LongRows tells whether PostgreSQL would keep long values of a table apart, in a relation that
-// has an index.
+// LongRows reports whether PostgreSQL would create a TOAST relation, with its index, for a table.
 func LongRows(snapshot catalog.Snapshot, rel *desc.Relation) bool {
 	const longest = 2032
 	length, toastable := int32(0), false

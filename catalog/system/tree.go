@@ -13,7 +13,7 @@ import (
 // pg_rewrite.ev_action has the form of PostgreSQL's trees, and of their fields those that tools look for: which relations a rule
 // names, and which of their columns a view shows. PostgREST and Supabase find the keys of views by these.
 
-// viewTree is that of a view.
+// viewTree returns the pg_node_tree of a view's rule.
 func viewTree(r *desc.Relation) string {
 	var targets []string
 	for i := range r.Columns {
@@ -27,7 +27,7 @@ func viewTree(r *desc.Relation) string {
 	return queryTree(r, r.Depends, targets)
 }
 
-// queryTree is that of any rule of a relation, for all of its actions together.
+// queryTree returns one pg_node_tree for all actions of a rule.
 func queryTree(r *desc.Relation, needs []desc.Need, targets []string) string {
 	named := []types.OID{r.OID, r.OID} // OLD and NEW
 	for _, n := range needs {
@@ -49,7 +49,7 @@ func treeList(nodes []string) string {
 	return "(" + strings.Join(nodes, " ") + ")"
 }
 
-// treeToken puts a backslash before what would end a name in a tree, or make it something else.
+// treeToken escapes the characters of a name that are special in a node tree.
 func treeToken(name string) string {
 	var b strings.Builder
 	for i, c := range name {
