@@ -1,9 +1,8 @@
-// Package views is the views of pg_catalog and information_schema: SQL over the
-// tables of catalog/system, written from the manual's chapters 37, 53 and 54.
+// Package views defines the views of pg_catalog and information_schema in SQL, over the tables of catalog/system. They are
+// written from chapters 37, 53 and 54 of the PostgreSQL manual.
 //
-// A file holds CREATE VIEW statements. Names are looked up in pg_catalog, then in the
-// view's own schema. A view about what does not exist here (standbys, say) is not
-// written: catalog/system gives it no rows.
+// Each file holds CREATE VIEW statements. Names are resolved in pg_catalog, and then in the view's own schema. A view about a
+// feature that does not exist here has no definition, and catalog/system returns no rows for it.
 //
 // The folder of a later compatibility level has the views that it adds or reshapes; their schema is "17/pg_catalog", for example. There
 // FROM previous reads the view's earlier shape, and the columns are selected by name.
@@ -22,7 +21,7 @@ var files embed.FS
 // Query is the SELECT of a view, or "".
 func Query(schema, view string) string { return load()[schema+"."+view] }
 
-// Names lists what is written, as schema.view.
+// Names returns the defined views, as schema.view.
 func Names() []string {
 	var list []string
 	for name := range load() {
