@@ -7,7 +7,7 @@ import (
 	"datapunk/types"
 )
 
-// The aliases of a stored query carry a name beside what they mark. All here are without quotes.
+// The aliases in a stored query have a marker followed by a name. The functions in this file use them without quotes.
 const (
 	unnamedMark = "@n="
 	joinMark    = "@j="
@@ -19,16 +19,17 @@ const (
 // Unnamed is the alias of an item of FROM that the query gave none: "@n=name".
 func Unnamed(name string) string { return unnamedMark + name }
 
-// IsUnnamed tells an alias that Unnamed made.
+// IsUnnamed reports whether Unnamed generated an alias.
 func IsUnnamed(alias string) bool { return strings.HasPrefix(alias, unnamedMark) }
 
-// WholeRow stands for * behind an alias that a column has as its name too.
+// WholeRow replaces * after an alias that is also the name of a column.
 const WholeRow = "@*"
 
-// Twin names a column of an item that has others of its name, by its place from 0: "@d=2". Only * reaches such a column.
+// Twin returns a name for a column whose name is ambiguous in its FROM item, from its 0-based position: "@d=2". Only * can
+// reference such a column.
 func Twin(place int) string { return twinMark + strconv.Itoa(place) }
 
-// ReadTwin gives the place in a name that Twin made.
+// ReadTwin returns the position in a name that Twin generated.
 func ReadTwin(name string) (place int, ok bool) {
 	number, ok := strings.CutPrefix(name, twinMark)
 	place, err := strconv.Atoi(number)
@@ -38,11 +39,11 @@ func ReadTwin(name string) (place int, ok bool) {
 // JoinAlias is the alias of a join, "@j=name". It hides nothing within the join.
 func JoinAlias(name string) string { return joinMark + name }
 
-// ReadJoinAlias gives the name in an alias that JoinAlias made.
+// ReadJoinAlias returns the name in an alias that JoinAlias made.
 func ReadJoinAlias(alias string) (name string, ok bool) { return strings.CutPrefix(alias, joinMark) }
 
-// UsingAlias is the alias behind USING of a query's nth join: "@u1=name". The name may be empty. Operators of the join that have to
-// be named stand before it: "@u1:98:16400=name".
+// UsingAlias returns the alias after USING of a query's nth join: "@u1=name". The name may be empty. Operators that must be
+// identified precede it: "@u1:98:16400=name".
 func UsingAlias(nth int, operators []types.OID, name string) string {
 	alias := usingMark + strconv.Itoa(nth)
 	for _, oid := range operators {
@@ -51,7 +52,7 @@ func UsingAlias(nth int, operators []types.OID, name string) string {
 	return alias + "=" + name
 }
 
-// UsingOperators gives the operators in an alias that UsingAlias made.
+// UsingOperators returns the operators in an alias that UsingAlias made.
 func UsingOperators(alias string) (list []types.OID) {
 	if !strings.HasPrefix(alias, usingMark) {
 		return nil
@@ -64,7 +65,7 @@ func UsingOperators(alias string) (list []types.OID) {
 	return list
 }
 
-// ReadUsingAlias gives the name in an alias that UsingAlias made.
+// ReadUsingAlias returns the name in an alias that UsingAlias made.
 func ReadUsingAlias(alias string) (name string, ok bool) {
 	if !strings.HasPrefix(alias, usingMark) {
 		return "", false
@@ -82,7 +83,7 @@ func ColumnAlias(number int16, name string, byQuery bool) string {
 	return kind.prefix() + strconv.Itoa(int(number)) + "=" + name
 }
 
-// ReadColumnAlias takes apart what ColumnAlias made.
+// ReadColumnAlias parses an alias that ColumnAlias generated.
 func ReadColumnAlias(alias string) (number int16, name string, byQuery, ok bool) {
 	head, name, _ := strings.Cut(alias, "=")
 	n, ok := Column.Read(head)
@@ -99,12 +100,12 @@ type Place struct {
 	Number int16
 }
 
-// Alias names the column at a place: "@k1.2=name" is column 2 of the second item.
+// Alias returns the alias of the column: "@k1.2=name" is column 2 of the second item.
 func (p Place) Alias(name string) string {
 	return placeMark + strconv.Itoa(p.Item) + "." + strconv.Itoa(int(p.Number)) + "=" + name
 }
 
-// ReadPlaces gives the names in aliases that Place.Alias made. It gives nil for other aliases.
+// ReadPlaces parses the aliases that Place.Alias generated. It returns nil for other aliases.
 func ReadPlaces(aliases []string) map[Place]string {
 	if len(aliases) == 0 || !strings.HasPrefix(aliases[0], placeMark) {
 		return nil

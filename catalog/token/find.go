@@ -17,7 +17,7 @@ type Found struct {
 	Constant types.OID // for a Type: the OID that is cast to it, as in CAST('16385' AS "@t24"), or 0
 }
 
-// All gives the tokens of a stored text in their order. Aliases are not among them.
+// All returns the tokens of a stored text in their order. Aliases are not among them.
 func All(stored string) iter.Seq[Found] {
 	return func(yield func(Found) bool) {
 		for rest := stored; ; {
@@ -52,7 +52,7 @@ func All(stored string) iter.Seq[Found] {
 	}
 }
 
-// castNumber gives the OID of a text that ends in CAST('16385' AS, or 0.
+// castNumber returns the OID of a text that ends in CAST('16385' AS, or 0.
 func castNumber(text string) types.OID {
 	text, cast := strings.CutSuffix(text, castAs)
 	if !cast {

@@ -1,6 +1,6 @@
-// Package token spells the names that stand in stored expressions and queries. The catalog keeps
-// those as SQL, which sql/deparse writes and sql/bind reads. Every name there is a token with a
-// number, so that a rename breaks none:
+// Package token encodes the references to objects in stored expressions and queries. The catalog stores those as SQL text,
+// which sql/deparse writes and sql/bind reads. Each name is replaced by a token with an OID or column number, so the text stays
+// valid when an object is renamed:
 //
 //	"@c3"                   column 3 of the relation, in an expression
 //	"@c0"                   its whole row (wholerow.go)
@@ -26,7 +26,7 @@ import (
 	"datapunk/types"
 )
 
-// Kind is the letter that says what a token's number means.
+// Kind is a token's letter, which determines what its number refers to.
 type Kind byte
 
 const (
@@ -39,7 +39,7 @@ const (
 	Compared  Kind = 'm'
 	Revised   Kind = 'u' // its number is a major version
 
-	// These name a function, and tell how its call was written.
+	// These kinds name a function, and record how its call was written.
 	Call        Kind = 'f'
 	CastCall    Kind = 'x'
 	ImpliedCall Kind = 'i'
@@ -56,14 +56,14 @@ const (
 	ImpliedTextCast Kind = 'v'
 )
 
-// Text is a token as it stands in a stored text, with its quotes.
+// Text returns the token as it appears in a stored text, with its quotes.
 func (k Kind) Text(n types.OID) string {
 	return `"` + k.prefix() + strconv.FormatUint(uint64(n), 10) + `"`
 }
 
 func (k Kind) prefix() string { return "@" + string(rune(k)) }
 
-// Read gives the number of a token of this kind. The name is without quotes, as the parser gives it.
+// Read returns the number of a token of this kind. The name is without quotes, as the parser gives it.
 func (k Kind) Read(name string) (types.OID, bool) {
 	if len(name) < 3 || name[0] != '@' || name[1] != byte(k) {
 		return 0, false

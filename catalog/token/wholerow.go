@@ -47,8 +47,8 @@ func ReplaceRows(stored string, replace func(RowOfColumns) string) string {
 	})
 }
 
-// KeepRows puts the columns of such constructors of a type in parentheses, so that ReplaceRows does not mistake what a user
-// wrote as ROW(a, b) for an old whole-row reference.
+// KeepRows parenthesizes the columns in such constructors of a type, so that ReplaceRows does not mistake a user's ROW(a, b)
+// for an old whole-row reference.
 func KeepRows(stored string, rowType types.OID) string {
 	return rowOfColumns.ReplaceAllStringFunc(stored, func(text string) string {
 		if oid, _ := leadingNumber(text[len(`"@w`):]); oid != rowType {
