@@ -24,7 +24,7 @@ import (
 // object before it searches for dependents. So no dependency dangles.
 //
 // Version check: the catalog's writer rejects a descriptor that was copied from an outdated version
-// (catalog.Overtaken).
+// (catalog.ConcurrentUpdateError).
 
 // Prepare finishes setting up a new executor, and must be called right after its statement is bound. It records the
 // catalog version that the statement was bound against. From then on, storing a descriptor locks the objects that it
