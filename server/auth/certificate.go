@@ -21,11 +21,11 @@ import (
 	"datapunk/internal/durable"
 )
 
-// years that a certificate made here is good for.
+// years is the validity of a generated certificate.
 const years = 10
 
-// Certificate reads a key pair, or with empty names that of the data directory, which
-// is made if there is none: lib/pq and others ask for TLS unless told not to.
+// Certificate loads a key pair. With empty names it uses the data directory's pair, and generates that if it is missing, since
+// lib/pq and other drivers require TLS by default.
 func Certificate(dir, certFile, keyFile string, now time.Time, entropy io.Reader) (*tls.Certificate, error) {
 	if (certFile == "") != (keyFile == "") {
 		return nil, errors.New("--tls-cert and --tls-key go together")
@@ -99,7 +99,7 @@ func selfSigned(certFile, keyFile string, now time.Time, entropy io.Reader) erro
 	if err != nil {
 		return err
 	}
-	// The key first: a certificate is only there with its key.
+	// Write the key first, so that a certificate never exists without it.
 	if err := durable.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}), 0o600); err != nil {
 		return err
 	}

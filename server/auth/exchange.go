@@ -23,23 +23,23 @@ const (
 // errMechanism answers a client that asks for a mechanism it was not offered.
 var errMechanism = errors.New("auth: client selected an invalid SASL authentication mechanism")
 
-// errDowngrade answers a client that could bind to the channel and was not told that we can: somebody is in between.
+// errDowngrade is for a client that supports channel binding but believes that the server does not, which indicates a downgrade
+// attack.
 var errDowngrade = (&pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthorizationSpecification, Message: "SCRAM channel binding negotiation error"}).
 	WithDetail("The client supports SCRAM channel binding but thinks the server does not.  However, this server does support channel binding.")
 
-// Exchange is one SCRAM conversation: the client's messages in, the server's out.
+// Exchange is the server's side of one SCRAM exchange.
 type Exchange struct {
-	ForLog       string        // what the log gets beside a failure: why no password fits, if none does, and who asked for one
-	MD5          *MD5Challenge // if set, it takes the place of the conversation
+	ForLog       string        // log detail for a failure: why no password can match, if so, and what required one
+	MD5          *MD5Challenge // if set, it replaces the SCRAM exchange
 	server       *scram.Server
 	conversation *scram.ServerConversation
 	binding      []byte // nil if channel binding is not offered
 }
 
-// NewExchange begins a conversation with a client that says it is a role with a
-// verifier; "" is a role that cannot log in, which it must not learn from the
-// conversation: secret (the node's own) makes up a verifier that no password fits. cert
-// is that of the connection, or nil.
+// NewExchange starts the authentication of a role with its verifier. An empty verifier means that the role cannot log in. To
+// hide that from the client, the exchange then uses a mock verifier, derived from the node's secret, that no password matches.
+// cert is the connection's certificate, or nil.
 func NewExchange(user, verifier string, secret []byte, cert *tls.Certificate) (*Exchange, error) {
 	credentials := parse(verifier)
 	if credentials == nil {
@@ -59,7 +59,7 @@ func NewExchange(user, verifier string, secret []byte, cert *tls.Certificate) (*
 	return x, err
 }
 
-// parse takes a verifier apart; nil if it is none.
+// parse decodes a SCRAM verifier. It returns nil for anything else.
 func parse(verifier string) *scram.StoredCredentials {
 	m := ready.FindStringSubmatch(verifier)
 	if m == nil {
@@ -76,7 +76,7 @@ func parse(verifier string) *scram.StoredCredentials {
 	return &scram.StoredCredentials{KeyFactors: scram.KeyFactors{Salt: string(decode(m[2])), Iters: iters}, StoredKey: decode(m[3]), ServerKey: decode(m[4])}
 }
 
-// Fits tells whether a password is the one of a verifier.
+// Fits reports whether a password matches a SCRAM verifier.
 func Fits(verifier, password string) bool {
 	c := parse(verifier)
 	if c == nil {
@@ -86,7 +86,7 @@ func Fits(verifier, password string) bool {
 	return err == nil && hmac.Equal(keys.StoredKey, c.StoredKey) && hmac.Equal(keys.ServerKey, c.ServerKey)
 }
 
-// Mechanisms are what the client may choose from, best first.
+// Mechanisms returns the SASL mechanisms to offer, best first.
 func (x *Exchange) Mechanisms() []string {
 	if x.binding != nil {
 		return []string{ScramPlus, Scram}
@@ -94,7 +94,7 @@ func (x *Exchange) Mechanisms() []string {
 	return []string{Scram}
 }
 
-// Start takes the client's choice and first message.
+// Start processes the client's choice of mechanism and its first message.
 func (x *Exchange) Start(mechanism string, message []byte) (answer []byte, err error) {
 	switch {
 	case mechanism != Scram && (mechanism != ScramPlus || x.binding == nil):
@@ -114,7 +114,7 @@ func (x *Exchange) Start(mechanism string, message []byte) (answer []byte, err e
 	return x.step(message)
 }
 
-// Next takes the client's next message; done tells that it has proved itself.
+// Next processes the client's next message. done reports that the client is authenticated.
 func (x *Exchange) Next(message []byte) (answer []byte, done bool, err error) {
 	answer, err = x.step(message)
 	return answer, err == nil && x.conversation.Valid(), err

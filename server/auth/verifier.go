@@ -1,11 +1,11 @@
-// Package auth says who a client is: passwords and their verifiers, SCRAM-SHA-256
-// (RFC 5802, 7677), md5, and the TLS that carries them.
+// Package auth authenticates clients. It implements password verifiers, SCRAM-SHA-256 (RFC 5802, 7677) and md5, and configures
+// TLS.
 //
 // Invariants:
 //
-//	A1  A password is kept as a verifier only, from which it cannot be had back.
-//	A2  A client without such a role, or with a wrong password, learns nothing of which. As in PostgreSQL, an md5
-//	    challenge does reveal that a role has an MD5 verifier.
+//	A1  A password is stored only as a verifier, from which it cannot be recovered.
+//	A2  A client cannot distinguish an unknown role from a wrong password. As in PostgreSQL, an md5 challenge does
+//	    reveal that a role has an MD5 verifier.
 package auth
 
 import (
@@ -17,19 +17,18 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// iterations of PBKDF2, as PostgreSQL 15 does.
+// iterations is the default iteration count of PBKDF2, as in PostgreSQL 15.
 const iterations = 4096
 
-// ready is the form of a verifier: iterations, salt, stored key, server key.
+// ready matches a SCRAM verifier: iterations, salt, stored key and server key.
 var ready = regexp.MustCompile(`^SCRAM-SHA-256\$(\d+):([A-Za-z0-9+/=]+)\$([A-Za-z0-9+/=]{44}):([A-Za-z0-9+/=]{44})$`)
 
-// old is the form of what PostgreSQL kept before SCRAM, and pg_dumpall may still have: the MD5 of the password
-// and the role's name.
+// old matches an MD5 verifier, the hash of the password and the role's name. PostgreSQL used these before SCRAM, and pg_dumpall
+// may still emit them.
 var old = regexp.MustCompile(`^md5[0-9a-f]{32}$`)
 
-// Verifier is what the catalog keeps of a role's password (pg_authid.rolpassword): nothing of an empty one.
-// A text that is a verifier already, as psql's \password and pg_dumpall send, is kept as it is. entropy
-// gives the salt.
+// Verifier returns what the catalog stores for a role's password (pg_authid.rolpassword), or "" for an empty password. A text
+// that already is a verifier, as psql's \password and pg_dumpall send, is returned unchanged. The salt comes from entropy.
 func Verifier(role, password string, entropy io.Reader) (string, error) {
 	return IteratedVerifier(role, password, iterations, entropy)
 }
@@ -57,7 +56,7 @@ func IteratedVerifier(role, password string, iterations int, entropy io.Reader) 
 // Usable reports whether a verifier is one for SCRAM.
 func Usable(verifier string) bool { return ready.MatchString(verifier) }
 
-// stored computes the keys that are kept of a password.
+// stored derives the SCRAM keys of a password.
 func stored(password string, factors scram.KeyFactors) (scram.StoredCredentials, error) {
 	client, err := scram.SHA256.NewClient("", password, "")
 	if err != nil {
