@@ -1,4 +1,5 @@
-// Package hba reads who may connect, from where, and how he proves who he is: pg_hba.conf and pg_ident.conf, in PostgreSQL's form.
+// Package hba parses pg_hba.conf and pg_ident.conf, which decide who may connect, from where, and by which authentication
+// method.
 package hba
 
 import (
@@ -11,14 +12,14 @@ import (
 	"strings"
 )
 
-// Rules are those of pg_hba.conf, of which the first that fits counts, and the user name maps of pg_ident.conf.
+// Rules has the rules of pg_hba.conf, of which the first match applies, and the user name maps of pg_ident.conf.
 type Rules struct {
 	File string
 	List []*Rule
 	Maps []*Mapping
 }
 
-// Read reads the two files; without the second one there are no maps. What is wrong with a single line is in it.
+// Read parses the two files. If the second is missing, there are no maps. An invalid line is recorded in its Problem field.
 func Read(file, maps string) (*Rules, error) {
 	r := &Rules{File: file}
 	list, err := expandedLines(file)
@@ -32,7 +33,7 @@ func Read(file, maps string) (*Rules, error) {
 	return r, err
 }
 
-// Problems say which lines cannot be used.
+// Problems returns a message for each invalid line.
 func (r *Rules) Problems() (list []string) {
 	for _, x := range r.List {
 		if x.Problem != "" {
@@ -50,19 +51,19 @@ func (r *Rules) Problems() (list []string) {
 	return list
 }
 
-// Client is who wants to connect.
+// Client describes a connection attempt.
 type Client struct {
-	Address        netip.Addr // zero of a unix socket
+	Address        netip.Addr // zero for a Unix socket
 	Encrypted      bool
 	User, Database string
 	// Root is the database that Database is a branch of, or "". Its rules apply too.
 	Root   string
-	Member func(role string) bool // whether the user is in a role, or is it
+	Member func(role string) bool // reports whether the user is the role, or a member of it
 	// IgnoreCase applies to user name maps, except for their regular expressions.
 	IgnoreCase bool
 }
 
-// Find is the first rule that fits, nil if there is none.
+// Find returns the first matching rule, or nil.
 func (r *Rules) Find(ctx context.Context, c Client) *Rule {
 	for _, x := range r.List {
 		if x.Problem == "" && x.fits(ctx, c) {
@@ -80,7 +81,7 @@ func (r *Rule) fits(ctx context.Context, c Client) bool {
 	return slices.ContainsFunc(r.databases, c.asks) && slices.ContainsFunc(r.users, c.named) && (local || r.from(ctx, c.Address))
 }
 
-// asks tells whether a word of a rule means the client's database.
+// asks reports whether a word of a rule matches the client's database.
 func (c *Client) asks(w word) bool {
 	switch {
 	case w.is("all"):
@@ -93,7 +94,7 @@ func (c *Client) asks(w word) bool {
 	return (w.matches(c.Database) || c.Root != "" && w.matches(c.Root)) && !w.is("replication")
 }
 
-// named tells whether a word of a rule means the client's role.
+// named reports whether a word of a rule matches the client's role.
 func (c *Client) named(w word) bool {
 	if group, is := strings.CutPrefix(w.text, "+"); is && !w.quoted {
 		return c.Member(group)
@@ -101,7 +102,7 @@ func (c *Client) named(w word) bool {
 	return w.is("all") || w.matches(c.User)
 }
 
-// from tells whether an address is among those that a rule is about.
+// from reports whether the rule matches a client's address.
 func (r *Rule) from(ctx context.Context, client netip.Addr) bool {
 	client = client.Unmap().WithZone("")
 	switch {
@@ -119,7 +120,8 @@ func (r *Rule) from(ctx context.Context, client netip.Addr) bool {
 	})
 }
 
-// called tells whether a machine has a name, or one in a domain (.example.com): its address has to lead to the name, and the name to it.
+// called reports whether a client's address has a host name, or one in a domain (.example.com). The reverse lookup must be
+// confirmed by a forward lookup.
 func called(ctx context.Context, name string, client netip.Addr) bool {
 	names, err := net.DefaultResolver.LookupAddr(ctx, client.String())
 	if err != nil {

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Mapping is a line of pg_ident.conf: in a map, a user of the system who may be a role. A user that begins with a slash is a
-// regular expression, whose first group the role may have as \1.
+// Mapping is a line of pg_ident.conf: within a map, it lets a system user connect as a role. A user name that begins with a
+// slash is a regular expression, whose first group the role may reference as \1.
 type Mapping struct {
 	File              string
 	Line              int
@@ -17,7 +17,7 @@ type Mapping struct {
 	system, role      word
 }
 
-// ReadMaps reads a file of them; one that is not there has none.
+// ReadMaps parses pg_ident.conf. A missing file has no mappings.
 func ReadMaps(path string) (list []*Mapping, err error) {
 	if _, err := os.Stat(path); path == "" || errors.Is(err, os.ErrNotExist) {
 		return nil, nil

@@ -14,12 +14,12 @@ import (
 type Rule struct {
 	File      string
 	Line      int
-	Text      string   // as it is written, but for a password
+	Text      string   // as written, with any password redacted
 	Kind      string   // local, host, hostssl …
-	Databases []string // as they are written; nil of a line that cannot be read
+	Databases []string // as written; nil for an invalid line
 	Users     []string
-	Address   string // "" of unix sockets
-	Mask      string // of an address in numbers
+	Address   string // "" for Unix sockets
+	Mask      string // for a numeric address
 	Method    string
 	Options   []string // as NAME=VALUE
 	Problem   string   // why the line cannot be used, "" if it can
@@ -33,11 +33,11 @@ type Rule struct {
 
 	fields           [][]word
 	databases, users []word
-	network, mask    netip.Addr // of an address in numbers
-	mapped           string     // the user name map by which system users are told
+	network, mask    netip.Addr // for a numeric address
+	mapped           string     // the user name map for system users
 }
 
-// The ways to prove who one is. Those of the second list are PostgreSQL's too, but not there.
+// The authentication methods. Those in absent exist in PostgreSQL, but are not supported.
 var (
 	methods = []string{"trust", "reject", "scram-sha-256", "md5", "password", "peer", "ident", "cert", "ldap", "oauth", "gss"}
 	absent  = []string{"sspi", "pam", "bsd", "radius"}
@@ -52,7 +52,7 @@ func rule(l line) *Rule {
 	return r
 }
 
-// read takes the fields of a line in their order.
+// read parses the fields of a line in order.
 func (r *Rule) read(path string, fields [][]word) (err error) {
 	one := func(what string) (string, error) { // a field of one word
 		if len(fields) == 0 {
@@ -126,7 +126,7 @@ func (r *Rule) read(path string, fields [][]word) (err error) {
 	return r.readOptions(slices.Concat(fields...))
 }
 
-// address reads who may come, a network in numbers with the mask that follows, if it has none itself.
+// address parses the address field. If a numeric address has no prefix length, it calls mask for the next field.
 func (r *Rule) address(text string, mask func() (string, error)) error {
 	if r.Address = text; text == "all" || text == "samehost" || text == "samenet" {
 		return nil
@@ -159,7 +159,7 @@ func (r *Rule) address(text string, mask func() (string, error)) error {
 	return nil
 }
 
-// maskOf is the mask of the first n bits of an address.
+// maskOf returns the netmask with n leading bits, for an address of length bits.
 func maskOf(n, length int) netip.Addr {
 	all := make([]byte, length/8)
 	for i := range n {
@@ -169,7 +169,7 @@ func maskOf(n, length int) netip.Addr {
 	return mask
 }
 
-// contains tells whether an address is in the rule's network.
+// contains reports whether an address is in the rule's network.
 func (r *Rule) contains(client netip.Addr) bool {
 	if client.BitLen() != r.network.BitLen() {
 		return false

@@ -11,7 +11,7 @@ import (
 	"datapunk/internal/regex"
 )
 
-// word is a name or keyword; within quotes it is a name whatever it says.
+// word is a name or a keyword. A quoted word is never a keyword.
 type word struct {
 	text    string
 	quoted  bool
@@ -49,7 +49,7 @@ func (w word) find(name string) (group string, found bool) {
 	return group, true
 }
 
-// is tells whether a word is a keyword.
+// is reports whether a word is a keyword.
 func (w word) is(keyword string) bool { return !w.quoted && w.text == keyword }
 
 // line is the fields of a line, each of them a list of words.
@@ -61,7 +61,7 @@ type line struct {
 	problem error // of an include directive
 }
 
-// lines reads a file. A backslash at the end of a line goes on with the next one.
+// lines reads a file. A trailing backslash continues a line.
 func lines(path string) (list []line, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -93,7 +93,7 @@ func lines(path string) (list []line, err error) {
 	return list, nil
 }
 
-// split takes a line apart: blanks are between fields, commas between the words of one.
+// split splits a line into fields at blanks, and each field into words at commas.
 func split(text string) (fields [][]word) {
 	for {
 		text = strings.TrimLeft(text, " \t\f\v")
@@ -139,7 +139,7 @@ func next(text string) (w word, rest string) {
 	return w, text[i:]
 }
 
-// mostNested is how deep files of names may name others.
+// mostNested limits the nesting of included files.
 const mostNested = 10
 
 // named replaces words like @FILE by the names in that file.
