@@ -19,8 +19,8 @@ type Forecast struct {
 	Placement     *placement.Map
 }
 
-// OnlyReads tells whether the transactions of a session that is about to be opened are read-only by default, and how stale
-// what it reads may be, below 0 for any.
+// OnlyReads reports whether a session would be read-only by default, and the staleness that it would accept. A negative
+// staleness means no limit.
 func (e Forecast) OnlyReads(user, database string, options map[string]string) (reads bool, staleness time.Duration) {
 	would, err := e.StartupSettings(user, database, options)
 	if _, replicates := options[client.Replication]; err != nil || replicates {
@@ -46,7 +46,7 @@ func (e Forecast) StartupSettings(user, database string, options map[string]stri
 	if err != nil {
 		return nil, err
 	}
-	var lists [][]string // later ones count more
+	var lists [][]string // later lists take precedence
 	role, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: user}).(*desc.Role)
 	if db := catalog.DatabaseNamed(shared, database); role != nil && db != nil {
 		lists = configsOf(shared, role, db)
@@ -57,7 +57,7 @@ func (e Forecast) StartupSettings(user, database string, options map[string]stri
 	return layered{e.Configuration, lists}, nil
 }
 
-// layered are the node's settings below lists of name=value, of which later ones count more (setting.Source).
+// layered is a setting.Source of the node's settings, overridden by lists of name=value. Later lists take precedence.
 type layered struct {
 	below setting.Source
 	lists [][]string

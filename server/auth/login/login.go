@@ -1,4 +1,4 @@
-// Package login decides whether an authenticated role gets a session, and with which settings that begins.
+// Package login decides whether an authenticated role may start a session, and computes the session's initial settings.
 package login
 
 import (
@@ -122,7 +122,7 @@ func unlimited(role *desc.Role, db *desc.Database) bool {
 	return role.Superuser || role.ConnLimit == nil && db.ConnLimit == nil
 }
 
-// NoRoom tells why there may be no further session of a kind, "" if there may. same counts those that are open.
+// NoRoom returns the reason why no further session of a kind is allowed, or "". same is the number that are open.
 func NoRoom(s setting.Source, shared catalog.Snapshot, kind string, role *desc.Role, same int64) string {
 	switch free := setting.MaxConnections.In(s) - same; {
 	case kind == WALSender && same >= setting.MaxWALSenders.In(s):

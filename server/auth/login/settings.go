@@ -24,7 +24,7 @@ func ApplyStored(vars *guc.Values, shared catalog.Snapshot, role *desc.Role, db 
 		for _, c := range list {
 			if name, value, ok := strings.Cut(c, "="); ok {
 				source := [...]string{"global", "database", "user", "database user"}[i]
-				if err := vars.SetInitial(name, value, source); err != nil { // whoever kept it was allowed to
+				if err := vars.SetInitial(name, value, source); err != nil { // privileges were checked when it was stored
 					e := pgerr.Of(err)
 					e.Severity = "WARNING"
 					warn(e)
