@@ -22,23 +22,23 @@ import (
 	"datapunk/kv/shard"
 )
 
-// holdName is that of the archive's hold on the stream.
+// holdName is the name of the archiver's hold on the stream.
 const holdName = "archive"
 
-// writerName is the object that says who has last written batches to a target: the line, a space and a random word.
+// writerName is the object that identifies the last writer of batches to a target: its line, a space and a random token.
 const writerName = "writers/last"
 
 const (
-	rivalEvery   = time.Hour // is how often the log tells of another node in the target
+	rivalEvery   = time.Hour // interval between log messages about another writer in the target
 	archiveEvery = time.Second
 	idleEvery    = 30 * time.Second // how often an idle archiver checks its target and renews the end marker
-	retryAfter   = 10 * time.Second // a base backup that has failed
-	lastRound    = 5 * time.Second  // that the archive may take when the node stops
-	// batchBytes is about how much of the stream a batch has at most, unless one entry has more.
+	retryAfter   = 10 * time.Second // delay after a failed base backup
+	lastRound    = 5 * time.Second  // time limit for the final round when the node stops
+	// batchBytes is the approximate maximum size of a batch. A single larger entry is not split.
 	batchBytes = 64 << 20
 )
 
-// archive is the note of the hold.
+// archive is the archiver's persistent state, stored as the note of its hold.
 type archive struct {
 	Target string `json:"target"`
 	Line   string `json:"line"`
@@ -46,7 +46,7 @@ type archive struct {
 	Last   mark   `json:"last,omitzero"`   // of the entry that ends at the hold
 }
 
-// markAt is that of the hold. An older version moves a hold and leaves its note.
+// markAt returns the mark of the hold's position. Older releases advanced the hold without updating its note.
 func (a archive) markAt(h kv.Hold) mark {
 	if a.Last.End == h.From {
 		return a.Last
@@ -59,7 +59,7 @@ func (a archive) note() []byte {
 	return text
 }
 
-// archiveHold finds the hold; without one the archive has no line.
+// archiveHold returns the archiver's hold and state. If there is no hold, Line is empty.
 func archiveHold(s interface{ Holds() []kv.Hold }) (h kv.Hold, a archive) {
 	for _, h := range s.Holds() {
 		if h.Name == holdName && json.Unmarshal(h.Note, &a) == nil {
@@ -75,29 +75,29 @@ func (k *Keeper) CurrentTarget() string {
 	return a.Target
 }
 
-// Counts is what pg_stat_archiver shows: how many batches went to the target and how often that failed, and the last of each.
+// Counts has the contents of pg_stat_archiver: the numbers of archived and failed batches, and the last of each.
 type Counts struct {
 	Archived, Failed         int64
 	LastArchived, LastFailed string
 	ArchivedAt, FailedAt     time.Time
 }
 
-// archival is the archive's state in memory.
+// archival is the archiver's in-memory state.
 type archival struct {
 	round  condlock.Mutex // held while a batch is written or the hold changes
 	target *Target        // of the hold, or nil; guarded by round
-	anchor string         // a backup of the line that the target had when it was last asked; likewise
-	ours   bool           // the target's part of the line was found to be this node's history; likewise
-	writer string         // what this run of the archive puts into writerName; likewise
-	signed bool           // it has done so; likewise
-	rival  atomic.Bool    // another has done so since
+	anchor string         // a backup of the line that the target had at the last check; guarded by round
+	ours   bool           // the target's part of the line is verified to be this node's history; guarded by round
+	writer string         // the token that this run writes to writerName; guarded by round
+	signed bool           // it has written the token; guarded by round
+	rival  atomic.Bool    // another node has written its token since
 
 	checkedAt time.Time   // when the target's backups were last listed; guarded by round
 	prepared  []string    // as in the last end marker; guarded by round
 	markerDue atomic.Bool // the next round writes the end marker even if there are no commits
 
 	mu     sync.Mutex
-	line   string // whose hold is established: the stream is whole from it on
+	line   string // the line whose hold is established, so that the stream is complete from there on
 	counts Counts
 	health health
 }
@@ -122,9 +122,9 @@ func (k *Keeper) Counts() Counts {
 	return k.archival.counts
 }
 
-// Archive keeps the stream in the target that wanted names, until the context ends; "" is none. A new line gets a backup to
-// start from. say hears what an operator should know, and of each failure once until it is another. A panic is a failure as
-// any other.
+// Archive continuously archives the stream to the target that wanted returns, until the context ends. "" turns archiving off.
+// It takes a base backup for each new line. say receives messages for the operator; a repeated failure is reported once. A
+// panic is treated as a failure.
 func (k *Keeper) Archive(ctx context.Context, wanted func() string, say func(format string, args ...any)) {
 	var basing sync.WaitGroup
 	defer basing.Wait()
@@ -196,7 +196,7 @@ func describe(err error) string {
 	return firstLine(err)
 }
 
-// follow brings the hold in line with the target that is wanted.
+// follow creates, moves or releases the hold to match the wanted target.
 func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...any)) error {
 	x, stream := &k.archival, k.DB.Stream()
 	a, open, err := k.keepOnly(ctx, wanted, say)
@@ -213,7 +213,7 @@ func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...
 		return err
 	}
 	if a.Line == "" {
-		if _, err := k.claim(ctx, target); err != nil { // before the hold, which would fill the disk for nothing
+		if _, err := k.claim(ctx, target); err != nil { // before taking the hold, which would otherwise fill the disk in vain
 			return err
 		}
 		a = archive{Target: wanted, Line: hex.EncodeToString(random[:8])}
@@ -232,7 +232,8 @@ func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...
 	return nil
 }
 
-// keepOnly ends an archive in another target than the wanted one. It gives the archive that is left, and whether its target is open.
+// keepOnly ends archiving to any target but the wanted one. It returns the remaining archive state, and whether its target is
+// open.
 func (k *Keeper) keepOnly(ctx context.Context, wanted string, say func(string, ...any)) (a archive, open bool, err error) {
 	x, stream := &k.archival, k.DB.Stream()
 	x.round.Lock()
@@ -244,7 +245,7 @@ func (k *Keeper) keepOnly(ctx context.Context, wanted string, say func(string, .
 		limited, cancel := context.WithTimeout(ctx, idleEvery)
 		defer cancel()
 		x.markerDue.Store(true)
-		_ = pgerr.Guard(func() error { return k.write(limited, true) }) // the old target may be why another is wanted
+		_ = pgerr.Guard(func() error { return k.write(limited, true) }) // a failure of the old target may be the reason for the change
 	}
 	say("archiving to %s has ended", a.Target)
 	x.target = nil
@@ -272,7 +273,7 @@ func (k *Keeper) flush(ctx context.Context, mark bool) error {
 // write archives the stream up to its end, and then writes the end marker. closing says that archiving is being turned off.
 func (k *Keeper) write(ctx context.Context, closing bool) error {
 	x, stream, now := &k.archival, k.log, k.Clock.Now()
-	prepared := preparedNames(k.DB) // before the cut, which so has the commit of each that has ended
+	prepared := preparedNames(k.DB) // read before the cut, so that the cut includes the commit of each that has ended
 	cut, err := stream.Cut(ctx)
 	if err != nil {
 		k.countFailure(err)
@@ -377,7 +378,8 @@ func (k *Keeper) writeBatches(ctx context.Context, end kv.Position) error {
 	return nil
 }
 
-// anchored fails if the target has lost the backups of a line: it was emptied or unmounted, and batches there restore nothing (K4).
+// anchored fails if the target has lost a line's backups, for example because it was emptied or unmounted. Batches are useless
+// without them (K4).
 func (a *archival) anchored(ctx context.Context, of archive) error {
 	if !of.Based {
 		return nil
@@ -396,8 +398,8 @@ func (a *archival) anchored(ctx context.Context, of archive) error {
 	return fmt.Errorf("%s has lost the backups of the archive: bring them back, or CALL datapunk.backup()", a.target.Name)
 }
 
-// sign makes sure that the line in the target is this node's history, and notes there who writes (K5). The line is looked at
-// again whenever another node has noted itself.
+// sign verifies that the line in the target is this node's history, and records this node as its writer (K5). It verifies again
+// whenever another node has recorded itself.
 func (k *Keeper) sign(ctx context.Context, a archive, end kv.Position) error {
 	x := &k.archival
 	last, err := x.target.read(ctx, writerName)
@@ -415,18 +417,18 @@ func (k *Keeper) sign(ctx context.Context, a archive, end kv.Position) error {
 		}
 		x.ours = true
 	}
-	if !same { // a store that lets nothing be overwritten can have an archive all the same
+	if !same { // archiving also works on a store that forbids overwrites
 		_, err := x.target.write(ctx, writerName, []byte(x.writer))
 		x.signed = err == nil
 	}
 	return nil
 }
 
-// errForked is that of a node that was started from an older copy of its directory, or has lost commits in another way.
+// errForked means that the node was started from an older copy of its directory, or has lost commits in another way.
 var errForked = errors.New("the archive has commits that this node has not")
 
-// goesOn is errForked if a line in the target ends at the hold's mark or later, and not with what the stream has there (K5). A crash
-// or a new leader may have taken the hold back, so more alone is no fault.
+// goesOn returns errForked if the target's line ends at or after the hold's mark, with an entry that differs from the stream's
+// (K5). A longer line alone is no error, since a crash or a new leader may have moved the hold back.
 func (k *Keeper) goesOn(ctx context.Context, line string, own mark, end kv.Position) error {
 	t, from := k.archival.target, own.End
 	all, err := t.batches(ctx)
@@ -461,7 +463,7 @@ func (k *Keeper) goesOn(ctx context.Context, line string, own mark, end kv.Posit
 	return errForked
 }
 
-// leave ends the line, so that the next round begins another.
+// leave ends the line, so that the next round starts a new one.
 func (k *Keeper) leave(ctx context.Context) error {
 	k.archival.round.Lock()
 	defer k.archival.round.Unlock()
@@ -469,7 +471,8 @@ func (k *Keeper) leave(ctx context.Context) error {
 	return cmp.Or(k.DB.Stream().Release(holdName), k.log.Trim(ctx))
 }
 
-// newest is the last sound backup of a line, or nil. Unless before is "", it is one before the backup of that name.
+// newest returns the last intact backup of a line, or nil. If before is not "", it considers only the backups before the one of
+// that name.
 func (t *Target) newest(ctx context.Context, line, before string) (*Manifest, error) {
 	names, err := t.names(ctx, backupsFolder)
 	for _, name := range slices.Backward(names) {
@@ -504,7 +507,7 @@ func (k *Keeper) countFailure(err error) {
 	k.count(batch{a.Line, h.From, h.From}, err)
 }
 
-// base makes a backup for each line that has none.
+// base takes a base backup for each line that has none.
 func (k *Keeper) base(ctx context.Context, say func(string, ...any)) {
 	for wait := archiveEvery / 10; clock.Sleep(ctx, k.Clock, wait) == nil; {
 		wait = archiveEvery

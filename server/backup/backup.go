@@ -1,20 +1,23 @@
-// Package backup keeps copies of a running node, and makes a node's directory of them as of any moment.
+// Package backup implements online backups, continuous archiving and point-in-time recovery.
 //
-// A backup is the files of an image of the store, cut into chunks that backups share. The archive is the stream from before
-// a backup on (archive.go). A restore unpacks a backup and redoes the archive up to the moment (restore.go).
-// docs/format/backup.md has the bytes.
+// A backup is a checkpoint of the store, whose files are split into chunks that backups share. The archive is the change
+// stream, starting before a backup (archive.go). Like a PostgreSQL timeline, a line is one unbroken history in the archive. A
+// restore unpacks a backup, and replays the archive up to the recovery target (restore.go). docs/format/backup.md describes the
+// format.
 //
 // Invariants:
 //
-//	K1  An object is written after all that it names, and removed before them. So whatever is listed is whole.
-//	K2  The archive's hold moves only when what it passes is in the target.
-//	K3  A line is the archive of one hold, and has no gap. A restored node begins another line.
-//	K4  Once a line has had a backup, its batches go only to a target that has one.
-//	K5  A line is one history. A node that lacks commits of its line begins another.
-//	K6  Two nodes may still write to a line before one of them notices. A restore redoes only commits that follow its backup's (history.go).
+//	K1  An object is written after everything that it references, and removed before. So whatever is listed is complete.
+//	K2  The archiver's hold on the stream advances only past what is stored in the target.
+//	K3  A line is the archive of one hold, and has no gap. A restored node starts a new line.
+//	K4  Once a line has had a backup, its batches are written only to a target that has a backup.
+//	K5  A line is one history. A node that lacks commits of its line starts a new one.
+//	K6  Two nodes may still write to a line before one of them notices. A restore replays only the commits that
+//	    descend from its backup (history.go).
 //	K7  Only the owner of a target, or its successor, writes to it or removes from it (owner.go).
-//	K8  A line's end marker never claims more than the line's batches had (coverage.go).
-//	K9  A backup looks for its chunks after it is listed, and retention for new backups after it has removed chunks. So one notices the other.
+//	K8  A line's end marker never claims more than the line's batches contained (coverage.go).
+//	K9  A backup verifies its chunks after it is listed, and retention checks for new backups after it has removed
+//	    chunks. So if they race, one of them notices.
 package backup
 
 import (
@@ -53,10 +56,10 @@ const (
 	groupsVersion = 2 // of several Raft groups (groups.go)
 )
 
-// restShare is how many times as long as it has worked a backup rests, while others commit.
+// restShare is the ratio of sleep time to work time by which a backup is throttled while others commit.
 const restShare = 5
 
-// busyAsked is how often a backup or a flush looks whether the one before it is done.
+// busyAsked is the interval at which a backup or flush polls for the previous one to finish.
 const busyAsked = 50 * time.Millisecond
 
 // Manifest describes a backup.
@@ -64,7 +67,7 @@ type Manifest struct {
 	Name    string    `json:"-"`
 	Version int       `json:"version"`
 	Time    time.Time `json:"time"` // no commit of the backup is later
-	// Line is the archive that goes on from the backup, or "". The backup has at least the commits before From.
+	// Line is the line of the archive that continues the backup, or "". The backup has at least the commits before From.
 	Line  string      `json:"line,omitempty"`
 	From  kv.Position `json:"from,omitempty"`
 	Files []File      `json:"files"`
@@ -81,7 +84,7 @@ type Manifest struct {
 	Relayed error `json:"-"`
 }
 
-// File is one of a backup.
+// File describes one file of a backup.
 type File struct {
 	Path     string   `json:"path"` // within the data directory
 	Size     int64    `json:"size"`
@@ -89,7 +92,7 @@ type File struct {
 	Chunks   []string `json:"chunks"`
 }
 
-// backupName is that of a manifest. Names sort by their times.
+// backupName returns the name of a manifest. Names sort chronologically.
 func backupName(t time.Time) string {
 	return backupsFolder + "/" + t.UTC().Format(nameLayout)
 }
@@ -102,7 +105,7 @@ func backupTime(name string) time.Time {
 	return t
 }
 
-// Size is how many bytes the files have.
+// Size returns the total size of the files in bytes.
 func (m *Manifest) Size() (bytes int64) {
 	for _, f := range m.Files {
 		bytes += f.Size
@@ -110,7 +113,7 @@ func (m *Manifest) Size() (bytes int64) {
 	return bytes
 }
 
-// Bytes writes a size for people.
+// Bytes formats a size for display.
 func Bytes(n int64) string {
 	if n < 10<<20 {
 		return fmt.Sprintf("%d kB", (n+1023)>>10)
@@ -118,7 +121,7 @@ func Bytes(n int64) string {
 	return fmt.Sprintf("%d MB", n>>20)
 }
 
-// Backups lists those of a target, the oldest first.
+// Backups returns the backups of a target, oldest first.
 func (t *Target) Backups(ctx context.Context) (list []*Manifest, err error) {
 	names, err := t.names(ctx, backupsFolder)
 	for _, name := range names {
@@ -146,16 +149,16 @@ func (t *Target) manifest(ctx context.Context, name string) (*Manifest, error) {
 	return m, nil
 }
 
-// strays tells whether a file's names lead out of their directories.
+// strays reports whether a file's path or chunk names could escape their directories.
 func (f File) strays() bool {
 	return !filepath.IsLocal(f.Path) || slices.ContainsFunc(f.Chunks, func(c string) bool { return strings.ContainsAny(c, "/.") })
 }
 
-// Keeper makes the backups and the archive of one node.
+// Keeper takes the backups of one node, and runs its archiver.
 type Keeper struct {
 	DB      kv.DB
 	Data    string // the node's directory
-	Scratch string // a directory within it, which a start empties
+	Scratch string // a directory within Data, emptied at startup
 	Clock   clock.Clock
 	Entropy io.Reader
 	Keys    *crypt.Keyring // nil without encryption
@@ -171,7 +174,7 @@ type Keeper struct {
 	Aside func(work func())
 
 	log      *shard.CutLog  // the stream that is archived
-	busy     condlock.Mutex // held through a backup
+	busy     condlock.Mutex // held for the duration of a backup
 	archival archival
 	listing  listing
 }
@@ -186,7 +189,8 @@ func (k *Keeper) lock(ctx context.Context, m *condlock.Mutex) error {
 	return nil
 }
 
-// Backup copies the node to a target. With keep above 0 it then removes what no restore to a moment within that time needs.
+// Backup takes a backup of the node. If keep is positive, it then removes everything that no restore to a time within that
+// period needs.
 func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Manifest, error) {
 	if err := k.lock(ctx, &k.busy); err != nil {
 		return nil, err
@@ -202,7 +206,8 @@ func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Ma
 		return nil, err
 	}
 	m := &Manifest{Version: version, Owner: owner}
-	// A target has many spellings, so the line is named in any: one that lacks its batches restores the backup alone.
+	// The same target can be spelled in many ways, so always record the line. A target without its batches restores only the
+	// backup.
 	if h, a := archiveHold(k.DB.Stream()); a.Line != "" && (a.Based || k.archival.established(a.Line)) {
 		m.Line, m.From = a.Line, h.From
 	}
@@ -235,7 +240,7 @@ func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Ma
 	return m, err
 }
 
-// copying is a backup under way.
+// copying is the state of a backup in progress.
 type copying struct {
 	*Keeper
 	target   *Target
@@ -250,7 +255,7 @@ type copying struct {
 	reread map[string]bool
 }
 
-// survey finds which chunks the target has.
+// survey lists the chunks in the target.
 func (c *copying) survey(ctx context.Context) error {
 	names, err := c.target.names(ctx, chunksFolder)
 	c.there = map[string]bool{}
@@ -273,7 +278,7 @@ func (c *copying) needsWrite(ctx context.Context, chunk string) bool {
 	return c.missing(chunk)
 }
 
-// whole makes sure that the target has lost nothing meanwhile, as one does that is unmounted (K1).
+// whole verifies that the target still has all chunks of the backup. It may have been unmounted meanwhile, for example (K1).
 func (c *copying) whole(ctx context.Context) error {
 	if err := c.survey(ctx); err != nil {
 		return err
@@ -336,7 +341,7 @@ func (c *copying) all(ctx context.Context, image string) error {
 	if err == nil {
 		err = c.auditChain(ctx)
 	}
-	for _, folder := range folders { // a manifest has only files, and a node does not start without a folder that it includes
+	for _, folder := range folders { // a manifest lists only files, and a node cannot start if an included folder is missing
 		if path := filepath.Join(folder, ".keep"); !c.has(path) {
 			c.manifest.Files = append(c.manifest.Files, File{Path: path})
 		}
@@ -370,7 +375,7 @@ func (c *copying) has(path string) bool {
 	return slices.ContainsFunc(c.manifest.Files, func(f File) bool { return f.Path == path })
 }
 
-// file adds one. A file of rows never changes, so one that the last backup has is not read again.
+// file adds a file to the backup. The store's data files are immutable, so one that the last backup has is not read again.
 func (c *copying) file(ctx context.Context, dir, path string) error {
 	in, err := c.files.Open(filepath.Join(dir, path))
 	if err != nil {

@@ -9,8 +9,8 @@ import (
 	"datapunk/kv"
 )
 
-// A batch is the entries of a line between two positions. It is one object, which has its last bytes and names the parts
-// that have those before.
+// A batch holds the entries of a line between two positions. Its main object has the last bytes, and lists the part objects
+// that have the earlier ones.
 const (
 	streamFolder = "stream"
 	partsFolder  = "parts"
@@ -29,7 +29,7 @@ func (b batch) part(chunk string) string {
 	return fmt.Sprintf("%s/%s-%016X-%s", partsFolder, b.line, uint64(b.from), chunk)
 }
 
-// batches lists those of all lines, each line's by their first position.
+// batches returns the batches of all lines, ordered by line and first position.
 func (t *Target) batches(ctx context.Context) (list []batch, err error) {
 	names, err := t.names(ctx, streamFolder)
 	for _, name := range names {
@@ -41,14 +41,14 @@ func (t *Target) batches(ctx context.Context) (list []batch, err error) {
 	return list, err
 }
 
-// batchWriter takes the bytes of a batch.
+// batchWriter writes a batch.
 type batchWriter struct {
 	batch
 	ctx    context.Context
 	target *Target
 	after  mark // of the entry before the batch
 	last   mark
-	parts  []byte // their digests, a line each
+	parts  []byte // their digests, one on each line
 	tail   []byte
 }
 
@@ -76,13 +76,13 @@ func (w *batchWriter) finish() error {
 	return err
 }
 
-// batchReader gives the bytes of a batch.
+// batchReader reads the bytes of a batch.
 type batchReader struct {
 	batch
 	ctx        context.Context
 	target     *Target
-	rest, have []byte // of its own object, and of the piece at hand
-	last       bool   // that piece is the last
+	rest, have []byte // the unread bytes of the main object, and of the current piece
+	last       bool   // the current piece is the last
 }
 
 func (r *batchReader) Read(into []byte) (n int, err error) {
@@ -104,7 +104,7 @@ func (r *batchReader) Read(into []byte) (n int, err error) {
 	return n, err
 }
 
-// entries calls fn with those of a batch. The steps of a large one wait in a file of the directory scratch meanwhile.
+// entries calls fn for each entry of a batch. The steps of a large entry are buffered in a file in the directory scratch.
 func (t *Target) entries(ctx context.Context, b batch, scratch string, fn func(*kv.Entry) error) error {
 	own, err := t.read(ctx, b.name())
 	if err != nil {

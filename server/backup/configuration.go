@@ -11,21 +11,21 @@ import (
 )
 
 var (
-	// namingSetting is a setting whose value is a file that a node reads.
+	// namingSetting matches the settings whose value is a file that the node reads.
 	namingSetting = regexp.MustCompile(`^(hba|ident|ssl_\w+)_file$`)
-	// namingWord is a file of names in the rules of who may connect.
+	// namingWord matches an @file reference in pg_hba.conf.
 	namingWord = regexp.MustCompile(`(?:^|[\s,])@([^\s,]+)`)
 )
 
-// beside gathers paths within a data directory.
+// beside collects the paths of configuration files within a data directory.
 type beside struct {
 	data           string
 	files, folders []string
 }
 
-// configuration lists the files beside the store that a backup has too: settings, rules of who may connect, certificates, what
-// these name within the directory, and dictionaries. folders are those that settings include. A mistake in a file is no
-// reason to have no backup, so nothing is checked.
+// configuration lists the files that a backup includes besides the store: settings, authentication rules, certificates, the
+// files within the directory that these reference, and dictionaries. folders are the directories that settings include. Nothing
+// is validated, since a mistake in a file must not prevent a backup.
 func configuration(data string) (files, folders []string) {
 	b := beside{}
 	b.data, _ = filepath.Abs(data)
@@ -36,7 +36,7 @@ func configuration(data string) (files, folders []string) {
 	return b.files, b.folders
 }
 
-// folder adds the files with some endings, or all.
+// folder adds a folder's files with the given suffixes, or all of them if none is given.
 func (b *beside) folder(path string, endings ...string) {
 	entries, _ := os.ReadDir(filepath.Join(b.data, path))
 	for _, e := range entries {
@@ -46,7 +46,7 @@ func (b *beside) folder(path string, endings ...string) {
 	}
 }
 
-// place is the path of a name that counts from a folder.
+// place resolves a name against a folder, and returns its path relative to the data directory.
 func (b *beside) place(from, name string) string {
 	if !filepath.IsAbs(name) {
 		name = filepath.Join(b.data, from, name)
@@ -55,18 +55,18 @@ func (b *beside) place(from, name string) string {
 	return path
 }
 
-// file adds one, and with follow those that it names.
+// file adds a file and, if follow is set, the files that it references.
 func (b *beside) file(path string, follow bool) {
 	if !filepath.IsLocal(path) || slices.Contains(b.files, path) {
 		return
 	}
 	if info, err := os.Stat(filepath.Join(b.data, path)); err != nil || !info.Mode().IsRegular() {
-		return // such as an editor's lock, which is a link to nothing
+		return // such as an editor's lock file, which is a dangling link
 	}
 	if b.files = append(b.files, path); !follow {
 		return
 	}
-	text, _ := os.ReadFile(filepath.Join(b.data, path)) // who copies it tells of an error
+	text, _ := os.ReadFile(filepath.Join(b.data, path)) // copying the file reports any error
 	from := filepath.Dir(path)
 	for line := range strings.Lines(string(text)) {
 		if setting, value, ok := config.ParseLine(line); ok {
@@ -80,7 +80,7 @@ func (b *beside) file(path string, follow bool) {
 	}
 }
 
-// named adds what a setting names in a file of a folder.
+// named adds the file or folder that a setting references. from is the folder of the file that has the setting.
 func (b *beside) named(from, setting, name string) {
 	switch path := b.place(from, name); setting {
 	case "include", "include_if_exists":

@@ -24,7 +24,7 @@ type rowsOrder struct {
 	Target string
 	// Probe is a random chunk. A node that lacks it, or would name it otherwise, has another directory at that path or another key.
 	Probe  string
-	Reread bool // as copying.reread
+	Reread bool // see copying.reread
 }
 
 type rowsPage struct {

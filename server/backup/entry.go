@@ -99,7 +99,7 @@ func (r *forwardReader) ReadAt(into []byte, offset int64) (int, error) {
 	return copy(into, r.window.Bytes()), err
 }
 
-// tempFile returns one that vanishes when it is closed.
+// tempFile creates a temporary file that is removed when it is closed.
 func tempFile(dir string, keys *crypt.Keyring) (shard.TempFile, error) {
 	file, err := os.CreateTemp(dir, ".steps-*")
 	if err != nil {

@@ -13,9 +13,10 @@ import (
 	"datapunk/kv"
 )
 
-// How histories are told apart. Copies of one directory have the same line and give the same positions to other commits.
+// This file distinguishes histories. Copies of one data directory have the same line, but assign the same positions to
+// different commits.
 
-// mark names an entry, and so the history up to it. One without a time names only a position.
+// mark identifies an entry, and thereby the history up to it. A mark without a time identifies only a position.
 type mark struct {
 	End    kv.Position `json:"end"`
 	XID    kv.XID      `json:"xid"`
@@ -26,7 +27,7 @@ func markOf(e *kv.Entry) mark { return mark{e.End, e.XID, e.Time.UnixMicro()} }
 
 func (m mark) time() time.Time { return time.UnixMicro(m.Micros) }
 
-// fits tells whether two marks may be of the same entry.
+// fits reports whether two marks may identify the same entry.
 func (m mark) fits(other mark) bool {
 	return m == other || m.End == other.End && (m.Micros == 0 || other.Micros == 0)
 }
@@ -45,7 +46,7 @@ func appendAfter(own []byte, m mark) []byte {
 	return own
 }
 
-// after finds in a batch's own object what the batch follows.
+// after returns the mark of the entry before the batch, from the batch's main object.
 func (b batch) after(own []byte) mark {
 	rest, ok := bytes.CutPrefix(own[max(len(own)-afterLen, 0):], []byte(afterWord))
 	if !ok || len(own) < afterLen || binary.BigEndian.Uint64(rest) != uint64(b.from) {
@@ -54,7 +55,7 @@ func (b batch) after(own []byte) mark {
 	return mark{b.from, kv.XID(binary.BigEndian.Uint64(rest[8:])), int64(binary.BigEndian.Uint64(rest[16:]))}
 }
 
-// outline is the marks of a batch: first that of the entry before it, then those of its own.
+// outline has the mark of the entry before a batch, followed by the marks of the batch's entries.
 type outline struct {
 	batch
 	marks []mark
@@ -75,7 +76,7 @@ func (t *Target) outline(ctx context.Context, b batch, scratch string) (outline,
 
 func (o outline) last() mark { return o.marks[len(o.marks)-1] }
 
-// past gives the marks past a position, and whether the batch is of a history that has a mark.
+// past returns the marks after at's position, and whether the batch belongs to the same history as at.
 func (o outline) past(at mark) (rest []mark, same bool) {
 	i, found := slices.BinarySearchFunc(o.marks, at.End, func(m mark, end kv.Position) int { return cmp.Compare(m.End, end) })
 	if !found {
@@ -84,7 +85,7 @@ func (o outline) past(at mark) (rest []mark, same bool) {
 	return o.marks[i+1:], o.marks[i].fits(at)
 }
 
-// common counts the marks with which two lists begin alike, and tells whether they differ after those.
+// common returns the length of the common prefix of two lists, and whether they diverge after it.
 func common(a, b []mark) (n int, parted bool) {
 	for ; n < min(len(a), len(b)); n++ {
 		if a[n] != b[n] {
@@ -98,16 +99,16 @@ func stamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.0000
 
 const twoHistories = "Nodes that ran from copies of one data directory have both archived there."
 
-// parting is the fault of two batches of one line that are not of one history.
+// parting returns the error for two batches of one line that belong to different histories.
 func (t *Target) parting(a, b batch) *pgerr.Error {
 	return pgerr.Newf(pgerr.DataCorrupted, "the archive in %s has two histories: %s and %s do not agree", t.Name, a.name(), b.name()).WithDetail(twoHistories)
 }
 
-// survey reads all batches, and gives the time of each one's last entry. wrong hears of damage, and of the first place in each
-// line where it has two histories.
+// survey reads all batches, and returns the time of each one's last entry. It calls wrong for damage, and for the first
+// divergence in each line.
 func (t *Target) survey(ctx context.Context, all []batch, wrong func(error)) map[batch]time.Time {
 	ends, parted := map[batch]time.Time{}, map[string]bool{}
-	var open []outline // the batches that reach up to the present one
+	var open []outline // the batches that overlap or adjoin the current one
 	for _, b := range all {
 		o, err := t.outline(ctx, b, "")
 		if err != nil {
@@ -128,20 +129,20 @@ func (t *Target) survey(ctx context.Context, all []batch, wrong func(error)) map
 	return ends
 }
 
-// trail leads through one history of a line (K6).
+// trail iterates over one history of a line (K6).
 type trail struct {
 	target  *Target
 	scratch string
 	batches []batch // of the line, from the first that may be needed
-	at      mark    // of the last entry that was given
+	at      mark    // of the last entry returned
 	moment  Moment
-	others  bool // batches of another history were passed over
+	others  bool // batches of another history were skipped
 }
 
-// errOther is that of a history that ends where the line goes on with another.
+// errOther means that the history ends, while the line continues with another.
 var errOther = errors.New("backup: another history")
 
-// walk calls fn with each entry up to the moment. It is errEnough if the history goes on past that.
+// walk calls fn for each entry up to the recovery target. It returns errEnough if the history continues beyond that.
 func (w *trail) walk(ctx context.Context, fn func(*kv.Entry) error) error {
 	for {
 		for len(w.batches) > 0 && w.batches[0].to <= w.at.End {
@@ -150,7 +151,7 @@ func (w *trail) walk(ctx context.Context, fn func(*kv.Entry) error) error {
 		if len(w.batches) == 0 {
 			return nil
 		}
-		// Batches overlap where a crash took back a move of the hold, and where there are two histories.
+		// Batches overlap where a crash undid an advance of the hold, and where there are two histories.
 		var next []batch
 		for _, b := range w.batches {
 			if b.from > w.at.End {
@@ -168,7 +169,7 @@ func (w *trail) walk(ctx context.Context, fn func(*kv.Entry) error) error {
 	}
 }
 
-// step goes through one of the batches that have the present position.
+// step reads one of the batches that contain the current position.
 func (w *trail) step(ctx context.Context, next []batch, fn func(*kv.Entry) error) (err error) {
 	b, until, then := next[0], next[0].to, error(nil)
 	if len(next) > 1 {
@@ -198,15 +199,15 @@ func (w *trail) step(ctx context.Context, next []batch, fn func(*kv.Entry) error
 	})
 }
 
-// pick finds the shortest of some batches that goes on from the present mark. If another one goes on otherwise, until is where
-// they part, and then is what ends the walk there.
+// pick returns the shortest batch that continues from the current mark. If another batch continues differently, until is where
+// they diverge, and then is the error that ends the walk there.
 func (w *trail) pick(ctx context.Context, next []batch) (b batch, until kv.Position, then, err error) {
 	slices.SortFunc(next, func(a, b batch) int { return cmp.Compare(a.to, b.to) })
 	var own []mark
 	var damage error
 	for _, x := range next {
 		o, err := w.target.outline(ctx, x, w.scratch)
-		if pgerr.Is(err, pgerr.DataCorrupted) { // another may have the same
+		if pgerr.Is(err, pgerr.DataCorrupted) { // another batch may have the same entries
 			damage = err
 			continue
 		} else if err != nil {
@@ -230,8 +231,8 @@ func (w *trail) pick(ctx context.Context, next []batch) (b batch, until kv.Posit
 	return b, until, then, err
 }
 
-// rival finds whether the archive of an earlier backup went on after a backup was made. Then two nodes wrote to the target at
-// once. ends gives the time of a batch's last entry, or the zero time.
+// rival returns an error if the line of an earlier backup continued after m was taken, which means that two nodes wrote to the
+// target at once. ends returns the time of a batch's last entry, or the zero time.
 func (t *Target) rival(m *Manifest, all []batch, ends func(batch) time.Time, earlier func(line string) *Manifest) *pgerr.Error {
 	last := map[string]batch{}
 	for _, b := range all {
@@ -251,7 +252,7 @@ func (t *Target) rival(m *Manifest, all []batch, ends func(batch) time.Time, ear
 	return nil
 }
 
-// rivalOf is rival for a restore, which reads as little as it can. What it cannot read does not count.
+// rivalOf is like rival for a restore. It reads as little as possible, and ignores what it cannot read.
 func (t *Target) rivalOf(ctx context.Context, m *Manifest, all []batch, scratch string) *pgerr.Error {
 	return t.rival(m, all, func(b batch) time.Time {
 		if o, err := t.outline(ctx, b, scratch); err == nil {

@@ -14,10 +14,10 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// chunkBytes is how large the pieces are into which files and long batches are cut.
+// chunkBytes is the size of the chunks into which files and long batches are split.
 const chunkBytes = 4 << 20
 
-// The coders are made when the first object needs them, and take one core.
+// The zstd encoder and decoder are created on first use, and use one core.
 var (
 	packer = sync.OnceValue(func() *zstd.Encoder {
 		e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithZeroFrames(true))
@@ -29,7 +29,7 @@ var (
 	})
 )
 
-// digest names a chunk by what it has.
+// digest returns the content hash that names a chunk.
 func digest(data []byte) string {
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:])
@@ -43,7 +43,7 @@ func seal(name string, packed []byte) []byte {
 	return h.Sum(nil)
 }
 
-// write stores an object compressed, and tells how many bytes that took.
+// write compresses and stores an object, and returns its stored size.
 func (t *Target) write(ctx context.Context, name string, data []byte) (int64, error) {
 	if err := ctx.Err(); err != nil {
 		return 0, err
@@ -56,7 +56,7 @@ func (t *Target) write(ctx context.Context, name string, data []byte) (int64, er
 	return int64(len(packed)), t.put(ctx, name, packed)
 }
 
-// read gives what write was given.
+// read returns the contents of an object that write has stored.
 func (t *Target) read(ctx context.Context, name string) ([]byte, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err

@@ -19,10 +19,10 @@ import (
 
 var errEnough = errors.New("backup: enough")
 
-// Moment is where a restore stops. The zero Moment is the end of the archive.
+// Moment is a recovery target. The zero value is the end of the archive.
 type Moment struct {
 	Time time.Time // later commits are left out
-	// Before, if not 0, is a position of the same moment, from which on commits are left out too.
+	// Before, if not 0, is the stream position of that time. Commits at or after it are omitted too.
 	Before kv.Position
 }
 
@@ -30,10 +30,10 @@ func (m Moment) lacks(e *kv.Entry) bool {
 	return !m.Time.IsZero() && e.Time.After(m.Time) || m.Before != 0 && e.Commit() >= m.Before
 }
 
-// within reports whether the moment is a given time or earlier.
+// within reports whether the recovery target is at or before a time.
 func (m Moment) within(covered time.Time) bool { return !m.Time.IsZero() && !m.Time.After(covered) }
 
-// CheckPast refuses a moment that has not come yet.
+// CheckPast refuses a recovery target in the future.
 func (m Moment) CheckPast(now time.Time) error {
 	if !m.Time.After(now) {
 		return nil
@@ -42,16 +42,17 @@ func (m Moment) CheckPast(now time.Time) error {
 		WithHint("Check its time zone. Without a time the latest state is restored.")
 }
 
-// Restored tells what a restore did.
+// Restored is the result of a restore.
 type Restored struct {
 	Backup  *Manifest
-	Commits int       // that were redone
+	Commits int       // the number replayed
 	Last    time.Time // of the last of them, or of the backup
 	End     Cursor    // where the archive continues; its Line is empty if it does not
 	Reached bool      // the target is known to have every commit up to the requested time
-	// Doubts are warnings: of damage that was worked around, of commits that may be lacking, or of a second writer.
+	// Doubts are warnings about damage that was worked around, commits that may be missing, or a second writer.
 	Doubts []*pgerr.Error
-	// LostPrepared names the transactions that were prepared at the end of the archive, if that was the moment, and that the result lacks.
+	// LostPrepared names the transactions that were still prepared at the end of the archive, and that the result lacks. It is
+	// set only if that end was the recovery target.
 	LostPrepared []string
 	// LacksShards is set if Keeper.RestoreShards has to follow.
 	LacksShards bool
@@ -118,8 +119,8 @@ func (t *Target) unpackAll(ctx context.Context, dir string, r *Restored) error {
 	return nil
 }
 
-// Restore fills an empty directory with the node as it was at a moment. open opens the store of a directory so that nobody
-// but its caller writes. The restored node has no slots and no archive.
+// Restore restores the node into an empty directory, as of a recovery target. open must open a directory's store for exclusive
+// writing. The restored node has no replication slots and does not archive.
 func (t *Target) Restore(ctx context.Context, at Moment, dir string, open func(dir string) (kv.DB, error)) (Restored, error) {
 	return t.restore(ctx, at, dir, open, nil)
 }
@@ -229,12 +230,12 @@ func (t *Target) unpack(ctx context.Context, f File, dir string) error {
 	})
 }
 
-// gap is the fault of a line that has nothing from a position up to a batch.
+// gap returns the error for a line that lacks the commits between a position and a batch.
 func (t *Target) gap(from kv.Position, next batch) error {
 	return pgerr.Newf(pgerr.DataCorrupted, "the archive in %s lacks the commits from %v to %v of line %s", t.Name, from, next.from, next.line)
 }
 
-// redo redoes the archive from the last entry of a backup up to a moment, and returns the last entry that it redid.
+// redo replays the archive from the last entry of a backup up to a recovery target, and returns the last replayed entry.
 func (t *Target) redo(ctx context.Context, db kv.DB, all []batch, from mark, at Moment, scratch string, r *Restored) (mark, error) {
 	line := slices.DeleteFunc(slices.Clone(all), func(b batch) bool { return b.line != r.Backup.Line })
 	w := trail{target: t, scratch: scratch, batches: line, at: from, moment: at}
@@ -268,7 +269,7 @@ func (t *Target) redo(ctx context.Context, db kv.DB, all []batch, from mark, at 
 	return redone, restorableUntil(err, covered)
 }
 
-// Before finds the moment just before the newest commit for which match is true, in the line of the newest backup.
+// Before returns the recovery target just before the newest commit that satisfies match, in the line of the newest backup.
 func (t *Target) Before(ctx context.Context, scratch string, match func(*kv.Entry) (bool, error)) (at Moment, err error) {
 	inv, err := t.inventory(ctx)
 	if err != nil {

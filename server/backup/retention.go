@@ -35,7 +35,7 @@ func (t *Target) expire(ctx context.Context, system uint64, before time.Time) (r
 		return 0, err
 	}
 	needed := map[string]bool{}      // has every chunk that a manifest names
-	from := map[string]kv.Position{} // from where on each line is needed
+	from := map[string]kv.Position{} // the position from which each line is needed
 	var expired []string
 	superseded := false // a later backup is old enough
 	for _, m := range slices.Backward(list) {

@@ -12,9 +12,9 @@ import (
 //go:embed table.sql
 var tableSteps string
 
-// TableSteps is the query that gives the statements by which a table is made again elsewhere: under its own name with all
-// that belongs to it, or under a new one, which is written as SQL has it. It has to run without a search path. table.sql
-// says what its columns are.
+// TableSteps returns a query that yields the statements for recreating a table elsewhere: under its own name with all its
+// dependent objects, or under newName, which is in SQL syntax. The query must run with an empty search path. table.sql
+// describes its columns.
 func TableSteps(table types.OID, newName string) string {
 	name := "NULL::text"
 	if newName != "" {

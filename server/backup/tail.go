@@ -15,7 +15,7 @@ import (
 // relistAfter is how long a Tail trusts an end marker that does not change. Some stores never overwrite one.
 const relistAfter = idleEvery + 10*time.Second
 
-// Cursor is the place after an entry in one history of an archive.
+// Cursor is the position after an entry in one history of an archive.
 type Cursor struct {
 	Line string `json:"line"`
 	mark

@@ -19,20 +19,20 @@ import (
 	"datapunk/kv/bucket"
 )
 
-// shelf keeps objects by name: a directory or a bucket. A name is a folder, a slash and a word.
+// shelf is an object store: a directory or a bucket. Object names have the form folder/name.
 type shelf interface {
-	// put stores an object whole or not at all, and durably.
+	// put stores an object atomically and durably.
 	put(ctx context.Context, name string, data []byte) error
-	// get gives an object of up to maxObject bytes, or an error that is fs.ErrNotExist.
+	// get returns an object of up to maxObject bytes, or an error that matches fs.ErrNotExist.
 	get(ctx context.Context, name string) ([]byte, error)
-	// find gives nil if an object is there, and an error that is fs.ErrNotExist if not.
+	// find returns nil if an object exists, and otherwise an error that matches fs.ErrNotExist.
 	find(ctx context.Context, name string) error
-	// list gives the names of a folder's objects, in order.
+	// list returns the names of a folder's objects, in order.
 	list(ctx context.Context, folder string) ([]string, error)
 	remove(ctx context.Context, name string) error
 }
 
-// maxObject is more than any object has. A manifest of this size would be that of 10 TB.
+// maxObject is an upper bound on the size of an object. A manifest of this size would describe 10 TB.
 const maxObject = 256 << 20
 
 // Target is where backups and the archive of the stream are kept.
@@ -44,7 +44,7 @@ type Target struct {
 	linked  atomic.Value // the ID of the last master key whose links were written
 }
 
-// Open finds a target: s3://BUCKET/PREFIX, or the absolute path of a directory. It makes nothing yet.
+// Open returns the target for s3://BUCKET/PREFIX or the absolute path of a directory. It creates nothing.
 func Open(name string) (*Target, error) {
 	if !strings.HasPrefix(name, "s3://") {
 		if !filepath.IsAbs(name) {

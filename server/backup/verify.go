@@ -14,8 +14,8 @@ import (
 	"datapunk/kv/store"
 )
 
-// Verify reads all that a restore from a target could need. It calls wrong for each fault, and found for each backup with the
-// last time that can be restored from it. That time is zero if the backup itself is damaged.
+// Verify reads everything that a restore from a target could need. It calls wrong for each problem, and found for each backup
+// with the latest time that can be restored from it. That time is zero if the backup itself is damaged.
 func (t *Target) Verify(ctx context.Context, found func(m *Manifest, until time.Time), wrong func(error)) error {
 	if _, err := t.ownership(ctx); pgerr.Is(err, pgerr.ObjectNotInPrerequisiteState) { // a missing key is no fault of the target
 		return err
