@@ -1,8 +1,8 @@
-// Package follower chooses what sessions read on a node that follows, and keeps its memory current.
+// Package follower chooses the snapshots that sessions read on a follower, and keeps the follower's in-memory state current.
 //
-// On a node that follows, sessions only read, as on a hot standby. The commits that the node redoes take no locks and wait
-// for nobody, and nobody is cancelled for them. In place of locks, a statement reads the rows and the catalog of one moment:
-// of its own begin, or above READ COMMITTED of that of its transaction's first query.
+// As on a hot standby, these sessions are read-only. Replayed commits take no locks, never wait, and cancel no query. Instead
+// of relying on locks, a statement reads both rows and catalog as of one point in time: its own start or, above READ COMMITTED,
+// that of its transaction's first query.
 package follower
 
 import (
@@ -28,7 +28,7 @@ import (
 	"datapunk/sql/stmtenv"
 )
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	// Member returns nil unless the node is in a cluster.
@@ -49,14 +49,14 @@ type State struct {
 	On          bool   // the transaction began while the node followed
 	Coordinates bool   // likewise, but it reads the leaders' data; on is then false
 	Due         bool   // the statement has not chosen its moment yet
-	Probed      bool   // it only asks what the node is, which a node can tell however far behind it is
+	Probed      bool   // it only queries the node's role, which is valid however far the node lags
 	CatchUp     bool   // the session has yet to wait for the commits from before it connected
 	Balanced    bool   // the session could have run on any node, so it does not write on a leader either
 	rights      uint64 // the catalog version whose access rules catalog has, if that is not its own
 	Catalog     catalog.Snapshot
 	// AtSnapshot is a coordinating transaction's catalog from just before its one snapshot, or nil.
 	AtSnapshot catalog.Snapshot
-	partial    bool       // the moment lies within a cut
+	partial    bool       // the snapshot is within a cut
 	view       kv.View    // of aside, which keeps the rows of the moment; nil before the first
 	aside      kv.Session // made when it is first needed
 	reader     kv.Txn
@@ -86,7 +86,7 @@ func (b *State) Advance(env *Env) (catalog.Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.Snapshot = view.Snapshot(); !env.Follows() { // asked last: a leader changes the catalog without telling
+	if o.Snapshot = view.Snapshot(); !env.Follows() { // checked last, since a leader changes the catalog without notice
 		o.Snapshot = 0
 	}
 	env.Txn.SetOptions(o)
@@ -124,7 +124,7 @@ func (b *State) withCurrentRights(env *Env) (catalog.Snapshot, error) {
 	return b.Catalog, nil
 }
 
-// freshView gives a view that is fresh enough, and the catalog that belongs to it.
+// freshView returns a view that is fresh enough, and the catalog that belongs to it.
 func (b *State) freshView(env *Env) (_ kv.View, _ catalog.Snapshot, partial bool, _ error) {
 	ctx := cmp.Or(env.Context(), env.NodeContext)
 	if ms := setting.MaxStaleness.In(env); ms >= 0 && env.FollowsLeader() && !b.Probed {
@@ -224,7 +224,7 @@ func (b *State) BuiltAfterSnapshot(index *desc.Relation) bool {
 	return then == nil || then.Storage != index.Storage || then.Index.Invalid
 }
 
-// Close releases what outlasts transactions.
+// Close releases the state that outlives transactions.
 func (b *State) Close() {
 	if b.aside != nil {
 		b.aside.Close()

@@ -43,7 +43,7 @@ type redone struct {
 	unseen  []tablestats.Delta // of commits that readers do not see yet
 
 	notified []note.Notification // by commits that readers do not see yet
-	applied  int                 // so many of them are of commits that are applied
+	applied  int                 // how many of them belong to applied commits
 }
 
 func (r *redone) Step(step *kv.Step) (err error) {
