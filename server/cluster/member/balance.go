@@ -11,7 +11,8 @@ import (
 	"datapunk/internal/condlock"
 )
 
-// avoidFor is for how many election timeouts a node gets no read-only sessions after it has failed to answer, or to take one.
+// avoidFor is the number of election timeouts for which a node gets no read-only sessions after it has failed to answer or to
+// accept one.
 const avoidFor = 5
 
 // balancer estimates the sessions of the nodes in this region. Gossip is seconds late, which would send a burst of connections
@@ -24,7 +25,7 @@ type balancer struct {
 
 type nodeLoad struct {
 	available  bool
-	sessions   int // with those that are opening
+	sessions   int // includes those that are opening
 	opening    int
 	avoidUntil time.Time
 }
@@ -106,7 +107,7 @@ func (m *Member) pollLoads(ctx context.Context) {
 	calls.Wait()
 }
 
-// CarryTo makes a link for a read-only session on another node. It outlasts a change of leader.
+// CarryTo opens a link for proxying a read-only session to another node. It survives a change of leader.
 func (m *Member) CarryTo(ctx context.Context, id uint64) (*Carrier, error) {
 	c, err := m.dial(ctx, id, link.Session)
 	if err != nil {
@@ -115,8 +116,8 @@ func (m *Member) CarryTo(ctx context.Context, id uint64) (*Carrier, error) {
 	return &Carrier{c, m.CloseWithPeer(c)}, nil
 }
 
-// CloseWithPeer has a link closed when gossip has lost the other node for some time. Followers exchange no Raft messages
-// by which they could tell.
+// CloseWithPeer closes a link once gossip has lost the other node for some time. Followers exchange no Raft messages by which
+// they could detect that.
 func (m *Member) CloseWithPeer(c *link.Conn) (stop func()) {
 	heard := m.Clock.Now()
 	return m.watched.add(&canceller{func() { c.Close() }}, func(*consensus.Status) bool {

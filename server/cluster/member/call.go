@@ -16,16 +16,16 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// What only the leader can do, any member may ask of it.
+// This file implements the requests by which any member asks the leader to do what only the leader can.
 
-// request is such a question, and reply its answer.
+// request is a message to another member, and reply is the response.
 type (
 	request struct {
 		Do      string
 		ID      consensus.ID    `json:",omitempty"`
 		Address string          `json:",omitempty"`
 		Body    json.RawMessage `json:",omitempty"` // for Host.Answer
-		Anyone  bool            `json:",omitempty"` // a follower answers too
+		Anyone  bool            `json:",omitempty"` // a follower may answer too
 
 		rejoining bool // the caller has no ID
 	}
@@ -39,7 +39,7 @@ type (
 		Body      json.RawMessage `json:",omitempty"` // from Host.Answer
 		Address   string          `json:",omitempty"` // of the member that was greeted
 		Peers     []string        `json:",omitempty"` // where it believes the others to be
-		Load      *int            `json:",omitempty"` // its sessions, if it takes balanced ones
+		Load      *int            `json:",omitempty"` // its session count, if it accepts balanced sessions
 	}
 )
 
@@ -64,7 +64,7 @@ var errNoLeader = errors.New("the cluster has no leader that this node can reach
 // askEvery is the pause between two searches for the leader.
 const askEvery = 50 * time.Millisecond
 
-// ask has the leader do something. It asks all members if it knows of no leader.
+// ask sends a request to the leader. If no leader is known, it tries all members.
 func (m *Member) ask(ctx context.Context, q request) (reply, error) {
 	patient, cancel := context.WithTimeout(ctx, m.Patience())
 	defer cancel()
@@ -163,7 +163,7 @@ func (m *Member) answer(c *link.Conn) {
 	var q request
 	if link.Receive(c, &q) == nil {
 		q.rejoining = c.Peer == anonymous
-		_ = link.Send(c, m.do(ctx, q)) // else it asks again
+		_ = link.Send(c, m.do(ctx, q)) // on failure the caller retries
 	}
 }
 
@@ -212,7 +212,7 @@ func (m *Member) do(ctx context.Context, q request) (r reply) {
 	return r
 }
 
-// SameRoles tells whether this node would let in whom the leader would. It may be far behind in all else.
+// SameRoles reports whether this node would admit the same clients as the leader, even if it lags in everything else.
 func (m *Member) SameRoles(ctx context.Context) bool {
 	r, err := m.ask(ctx, request{Do: doRoles})
 	return err == nil && r.Roles != nil && bytes.Equal(r.Roles, m.Host.Roles())
@@ -230,7 +230,7 @@ func (m *Member) Named(name string) (consensus.ID, error) {
 	return members[i].ID, nil
 }
 
-// order asks the leader for something in a user's name.
+// order sends a request to the leader on behalf of a user.
 func (m *Member) order(ctx context.Context, do string, id consensus.ID) error {
 	_, err := m.ask(ctx, request{Do: do, ID: id})
 	if err == nil || ctx.Err() != nil {
@@ -247,12 +247,12 @@ func (m *Member) orderOn(ctx context.Context, do, name string) error {
 	return m.order(ctx, do, id)
 }
 
-// Remove takes a node out of the cluster for good.
+// Remove removes a node from the cluster permanently.
 func (m *Member) Remove(ctx context.Context, name string) error {
 	return m.orderOn(ctx, doRemove, name)
 }
 
-// Drain has a node give up leading and voting, as far as others can take that over. Undrain ends it.
+// Drain makes a node give up leading and voting, as far as others can take over. Undrain reverts that.
 func (m *Member) Drain(ctx context.Context, name string) error { return m.orderOn(ctx, doDrain, name) }
 
 // Undrain lets a node lead and vote again.

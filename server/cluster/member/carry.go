@@ -10,19 +10,19 @@ import (
 	"datapunk/internal/clock"
 )
 
-// The link of a session that is carried to the leader may be silent for hours. Neither end would notice a node that is cut
-// off or paused, so each closes it by what the log knows of the other.
+// The link of a session that is proxied to the leader may be idle for hours. Neither end would notice that the other is
+// partitioned or paused, so each closes the link based on the Raft status of its peer.
 
-// goneAfter is for how many election timeouts a node is not heard until its sessions are given up.
+// goneAfter is the number of election timeouts without contact after which a node's sessions are closed.
 const goneAfter = 3
 
-// watched is the links of sessions.
+// watched is the set of links to close when their peer is gone.
 type watched struct {
 	mu    sync.Mutex
 	links map[io.Closer]func(*consensus.Status) bool
 }
 
-// add has a link closed once gone says so. What it returns ends that.
+// add registers a link, which is closed once gone returns true. remove unregisters it.
 func (w *watched) add(c io.Closer, gone func(*consensus.Status) bool) (remove func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -56,13 +56,13 @@ func (m *Member) watch() {
 	}
 }
 
-// Carrier is the link of a session to the leader.
+// Carrier is the link of a proxied session.
 type Carrier struct {
 	*link.Conn
 	forget func()
 }
 
-// Close ends the session there.
+// Close closes the link, which ends the remote session.
 func (c *Carrier) Close() error {
 	c.forget()
 	return c.Conn.Close()
@@ -75,7 +75,7 @@ func (c *canceller) Close() error {
 	return nil
 }
 
-// Carry makes a link for a session to the leader, or gives nil if no other node is known to lead.
+// Carry opens a link for proxying a session to the leader. It returns nil if no other node is known to lead.
 func (m *Member) Carry(ctx context.Context) (*Carrier, error) {
 	then := m.group.Status()
 	if then.Leader == 0 || then.Leader == m.self {
@@ -90,7 +90,7 @@ func (m *Member) Carry(ctx context.Context) (*Carrier, error) {
 	}
 	heard, deposed := m.Clock.Now(), false
 	return &Carrier{c, m.watched.add(c, func(s *consensus.Status) bool {
-		if deposed { // one that hands over has had the time for its last words
+		if deposed { // a leader that hands over has had time to send its final messages
 			return true
 		}
 		if deposed = s.Term != then.Term && s.Leader != 0; s.Leader == then.Leader {
@@ -111,7 +111,7 @@ func (m *Member) UntilIsolated(ctx context.Context) (_ context.Context, cancel f
 	return ctx, func() { remove(); end() }
 }
 
-// HasLeader tells whether this node knows of one.
+// HasLeader reports whether this node knows of a leader.
 func (m *Member) HasLeader() bool { return m.group.Status().Leader != 0 }
 
 // HasOtherLeader reports whether another node is known to lead.

@@ -90,7 +90,7 @@ func foreignIP(host string) bool {
 
 // discover greets all candidate addresses whenever no leader is known.
 func (m *Member) discover() {
-	var rumoured []string // where the members that answered last time believe the others to be
+	var rumoured []string // the peer addresses that members reported in the last round
 	for {
 		if !m.HasLeader() {
 			candidates := slices.Compact(slices.Sorted(slices.Values(slices.Concat(m.Seeds, m.peerAddresses(), rumoured))))

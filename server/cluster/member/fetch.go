@@ -19,8 +19,8 @@ import (
 type (
 	snapshotRequest struct {
 		Probe   bool   `json:",omitempty"`
-		Durable uint64 // the snapshot must not need the Raft log up to here: the asker may have dropped it
-		Applied uint64 // it must have the entries up to here: the asker's readers may have seen them
+		Durable uint64 // the requester may have dropped its Raft log up to here, so the snapshot must not need it
+		Applied uint64 // the requester's readers may have seen the entries up to here, so the snapshot must have them
 	}
 	snapshotOffer struct {
 		Refusal string `json:",omitempty"`
@@ -79,7 +79,7 @@ func (m *replica) serveSnapshot(c *link.Conn) {
 		m.Log("the snapshot for the repair of node %d failed: %v", c.Peer, err)
 		return
 	}
-	_ = link.Write(c, nil) // else it asks again
+	_ = link.Write(c, nil) // on failure the requester retries
 }
 
 // snapshotRefusal waits until the store is as far as a request asks for, and returns why it cannot be copied, or "".

@@ -11,7 +11,7 @@ import (
 	"datapunk/internal/platform"
 )
 
-// lock makes a member's folder this process's. The store has a lock too, but is not always open.
+// lock locks a member's folder for this process. The store has its own lock, but is not always open.
 func lock(data string) (io.Closer, error) {
 	f, err := os.Open(filepath.Join(data, folder))
 	if err != nil {
@@ -27,7 +27,7 @@ func lock(data string) (io.Closer, error) {
 	return f, nil
 }
 
-// Lock keeps nodes from starting on the directory of a member.
+// Lock prevents nodes from starting in a member's directory.
 func Lock(data string) (io.Closer, error) { return lock(data) }
 
 // writeFile replaces a file atomically and durably.

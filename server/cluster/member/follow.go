@@ -13,12 +13,12 @@ import (
 
 const (
 	readBytes   = 1 << 20
-	settleEvery = time.Second           // a start reads the log of about so long again
-	leaderReads = 50 * time.Millisecond // between two looks of a leader at its own entries
-	againAfter  = time.Second           // after an error that may pass
+	settleEvery = time.Second           // bounds how much of the log a restart replays
+	leaderReads = 50 * time.Millisecond // interval at which a leader reads its own entries
+	againAfter  = time.Second           // delay after a transient error
 )
 
-// committed is the log as a store reads it (kv.Log).
+// committed adapts the Raft log to kv.Log.
 type committed struct{ *consensus.Group }
 
 func (c committed) Read(ctx context.Context, from uint64) ([]kv.LogEntry, error) {
@@ -30,7 +30,7 @@ func (c committed) Read(ctx context.Context, from uint64) ([]kv.LogEntry, error)
 	return out, err
 }
 
-// tenure is a leader's as its store uses it (kv.Tenure).
+// tenure adapts a leader's term to kv.Tenure.
 type tenure struct{ *consensus.Tenure }
 
 func (t tenure) Await(ctx context.Context, ticket uint64, d kv.Durability) error {
@@ -44,8 +44,8 @@ func (t tenure) Await(ctx context.Context, ticket uint64, d kv.Durability) error
 	return t.Tenure.Await(ctx, ticket, stage)
 }
 
-// sure makes what begins a statement on a leader. The statement sees all that a follower may have shown. After the tenure
-// it gets the error of a store that is of no more use, which ends its session.
+// sure returns the leadership check that precedes each statement on a leader. It ensures that the statement sees everything
+// that a follower may have shown. After the term has ended it returns the error of a closed store, which ends the session.
 func sure(t *consensus.Tenure, s Store) func(context.Context) error {
 	return func(ctx context.Context) error {
 		err := t.Sure(ctx)
@@ -62,10 +62,10 @@ func sure(t *consensus.Tenure, s Store) func(context.Context) error {
 type serving struct {
 	Store
 	tenure *consensus.Tenure // nil while it follows
-	relay  *consensus.Tenure // the last in which it has relayed an archive
+	relay  *consensus.Tenure // the last term in which it relayed an archive
 }
 
-// run keeps a store open and up with the log, until the context ends.
+// run keeps a store open and applies the Raft log to it, until the context ends.
 func (m *replica) run(ctx context.Context, s *serving) error {
 	for ; ; s = nil {
 		var err error
@@ -100,7 +100,7 @@ func (m *replica) run(ctx context.Context, s *serving) error {
 
 func (m *replica) openStore(ctx context.Context) (*serving, error) {
 	log := committed{m.group}
-	if !m.images.hasStore() { // the log of a new member is empty until it has got an image
+	if !m.images.hasStore() { // a new member's log is empty until it has received a snapshot
 		_, err := log.Read(ctx, 1)
 		if errors.Is(err, consensus.ErrImage) && !m.images.waiting() {
 			return nil, &kv.CorruptionError{File: "FORMAT", Offset: -1, Reason: "the file is missing"}
@@ -111,7 +111,7 @@ func (m *replica) openStore(ctx context.Context) (*serving, error) {
 	return &serving{Store: s}, err
 }
 
-// closeStore closes a store. A leader that stops gives its place to another, so that nobody has to wait for an election.
+// closeStore closes a store. A leader that stops transfers the leadership, to avoid waiting for an election.
 func (m *replica) closeStore(ctx context.Context, s *serving) error {
 	m.images.from(nil)
 	r := s.Replica()
@@ -130,17 +130,17 @@ func (m *replica) closeStore(ctx context.Context, s *serving) error {
 			for last := m.group.Status().Last; r.Next() <= last && m.step(patient, patient, s) == nil; {
 			}
 		}
-		_, _ = r.Settle() // else the next start reads more of the log
+		_, _ = r.Settle() // on failure the next start replays more of the log
 		if s.leadsOrRelays() {
 			r.Depose()
 			if !m.keepsLead.Load() {
-				_ = m.group.HandOver(patient, 0) // there may be nobody to take it
+				_ = m.group.HandOver(patient, 0) // there may be no successor
 			}
 		}
 	})
 }
 
-// awaitLeader returns when the group has a leader that this node hears, or the context ends.
+// awaitLeader waits until this node is in contact with a leader, or the context ends.
 func (m *replica) awaitLeader(ctx context.Context) {
 	for changed := m.group.Changed(); m.group.Status().Leader == 0 && ctx.Err() == nil; changed = m.group.Changed() {
 		select {
@@ -150,7 +150,7 @@ func (m *replica) awaitLeader(ctx context.Context) {
 	}
 }
 
-// follow feeds a store with the log.
+// follow applies the Raft log to a store.
 func (m *replica) follow(ctx context.Context, s *serving) error {
 	m.images.from(s.Replica().Image)
 	m.group.Applied(s.Replica().Next() - 1)
@@ -178,7 +178,7 @@ func (m *replica) follow(ctx context.Context, s *serving) error {
 		case ctx.Err() != nil, errors.Is(err, consensus.ErrImage), errors.Is(err, consensus.ErrClosed), errors.Is(err, kv.ErrDeposed), errors.Is(err, kv.ErrClosed), errors.Is(err, kv.ErrCorrupt):
 			return err
 		}
-		// The disk is full, or there are no descriptors. Readers go on meanwhile, and somebody else has to lead.
+		// The disk is full, or file descriptors are exhausted. Reads continue meanwhile, and another node has to lead.
 		if text := err.Error(); m.trouble.Swap(&text) == nil {
 			m.Log("this node cannot follow the log, and will go on trying: %v", err)
 		}
@@ -201,7 +201,7 @@ func over(t *consensus.Tenure) bool {
 // errSettle ends a period early.
 var errSettle = errors.New("member: it is time to settle")
 
-// period follows the log until it is time to settle.
+// period applies the log until it is time to make the store's progress durable.
 func (m *replica) period(ctx context.Context, s *serving) error {
 	period, cancel := context.WithTimeout(ctx, settleEvery)
 	defer cancel()
@@ -230,8 +230,8 @@ func (m *replica) period(ctx context.Context, s *serving) error {
 	return ctx.Err()
 }
 
-// step follows some entries, for which it waits as long as waiting lasts. It is errSettle after an entry of the group's own,
-// since an image for a new member has to have it.
+// step applies the next entries, and waits for them until waiting ends. It returns errSettle after one of Raft's own entries,
+// such as a membership change, since a new member's snapshot must include that.
 func (m *replica) step(ctx, waiting context.Context, s *serving) error {
 	r := s.Replica()
 	entries, err := committed{m.group}.Read(waiting, r.Next())
@@ -263,7 +263,7 @@ func (m *replica) step(ctx, waiting context.Context, s *serving) error {
 	if err != nil {
 		return err
 	}
-	if m.group.Applied(r.Next() - 1); s.tenure != nil { // a follower has too many steps for that
+	if m.group.Applied(r.Next() - 1); s.tenure != nil { // a follower has too many steps to record each
 		m.passed(r)
 	}
 	if m.trouble.Load() != nil {

@@ -21,30 +21,30 @@ import (
 	"datapunk/kv/stream"
 )
 
-// An image is a copy of a store, for a member that the log cannot bring up to date. It travels as the index up to which it
-// has the log at least, and a tar archive. The receiver keeps it beside its store until the log asks for it:
+// An image is a Raft snapshot: a copy of a store, for a member that the log cannot bring up to date. It is sent as a log index
+// that it at least covers, followed by a tar archive. The receiver keeps it beside its store until Raft asks to install it:
 //
 //	receiving-… ── whole ──▶ image ── the log begins anew ──▶ installing ── each part moved ──▶ gone
 const (
 	receivedFolder   = "image"
 	installingFolder = "installing"
-	passingPrefix    = "passing-" // of what is being sent or received
+	passingPrefix    = "passing-" // for directories that are being sent or received
 	indexFile        = "index"
 )
 
-// parts are what an image has of a data directory. The last makes it a store.
+// parts are the entries of a data directory that a snapshot contains. The last one marks the directory as a store.
 var parts = []string{"rows", "stream", "FORMAT"}
 
-// images sends and receives them.
+// images sends, receives and installs Raft snapshots.
 type images struct {
 	data, dir string
-	index     atomic.Uint64 // up to which the store has the log durably
+	index     atomic.Uint64 // the last log index that is durable in the store
 
 	source sync.RWMutex
 	image  func(dir string) error // nil while no store is open
 
 	mu       sync.Mutex
-	received uint64 // the index of the image that waits, 0 if none does
+	received uint64 // the index of the snapshot that awaits installation, or 0
 }
 
 // open cleans up after a crash.
@@ -96,14 +96,14 @@ func verify(files *store.Files, dir, name string) error {
 	return store.VerifyFile(name, f, info.Size())
 }
 
-// from says what makes images from now on. It waits for one that is being made.
+// from sets the function that creates snapshots. It waits for one that is in progress.
 func (x *images) from(image func(dir string) error) {
 	x.source.Lock()
 	defer x.source.Unlock()
 	x.image = image
 }
 
-// released notes how far the store has the log durably. An image that has no more is of no use.
+// released records the last log index that is durable in the store, and discards a received snapshot that is older.
 func (x *images) released(index uint64) {
 	x.index.Store(index)
 	x.mu.Lock()
@@ -113,7 +113,7 @@ func (x *images) released(index uint64) {
 	}
 }
 
-// discard removes the image that waits. No crash leaves a part of it under its name.
+// discard removes the received snapshot. It renames it first, so that a crash leaves no partial one.
 func (x *images) discard() error {
 	old := filepath.Join(x.dir, passingPrefix+"old")
 	if err := durable.Rename(filepath.Join(x.dir, receivedFolder), old); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -122,7 +122,7 @@ func (x *images) discard() error {
 	return os.RemoveAll(old)
 }
 
-// send is that of consensus.Options.
+// send writes a snapshot, for consensus.Options.
 func (x *images) send(ctx context.Context, w io.Writer) error {
 	passing, err := os.MkdirTemp(x.dir, passingPrefix)
 	if err != nil {
@@ -161,7 +161,8 @@ func (x *images) send(ctx context.Context, w io.Writer) error {
 	return archive.Close()
 }
 
-// pack adds a file as long as it is now. That of a transaction under way may grow, and is of no use to the receiver.
+// pack adds a file to the archive with its current length. The file of a running transaction may still grow, but the receiver
+// does not need it.
 func pack(files *store.Files, archive *tar.Writer, path, name string) error {
 	f, err := files.Open(path)
 	if err != nil {
@@ -179,7 +180,7 @@ func pack(files *store.Files, archive *tar.Writer, path, name string) error {
 	return err
 }
 
-// receive is that of consensus.Options.
+// receive reads a snapshot, for consensus.Options.
 func (x *images) receive(ctx context.Context, r io.Reader) error {
 	dir, err := os.MkdirTemp(x.dir, passingPrefix)
 	if err != nil {
@@ -201,7 +202,7 @@ func (x *images) receive(ctx context.Context, r io.Reader) error {
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if index < x.received { // a later one waits, which the log may count on already
+	if index < x.received { // a newer snapshot is waiting, and Raft may already rely on it
 		return nil
 	}
 	x.received = 0
@@ -239,7 +240,7 @@ func unpack(files *store.Files, archive *tar.Reader, dir string) error {
 	}
 }
 
-// install puts the image that waits in the place of the store, which is closed.
+// install replaces the closed store with the received snapshot.
 func (x *images) install() error {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -20,9 +20,9 @@ import (
 	"datapunk/internal/network"
 )
 
-// How a directory becomes a member's: as the first of a cluster, or by a token.
+// This file turns a data directory into a member's, either by founding a cluster or by joining one with a token.
 
-// create makes a member's folder, in place of what an attempt before has left. log makes the log in a directory.
+// create creates a member's folder, replacing the remains of any earlier attempt. log creates the Raft log in a directory.
 func create(data string, authority *trust.Authority, log func(dir string) error) error {
 	dir := filepath.Join(data, folder)
 	if err := errors.Join(os.RemoveAll(dir), durable.MkdirAll(dir, 0o700)); err != nil {
@@ -34,8 +34,8 @@ func create(data string, authority *trust.Authority, log func(dir string) error)
 	return writeAuthority(dir, authority)
 }
 
-// Found makes a running node the first of a cluster. Its sessions go on. Found waits for the transactions that write now;
-// after an error the node is by itself as before.
+// Found makes a running node the first member of a new cluster, without ending its sessions. It waits for the current write
+// transactions. After an error the node is standalone as before.
 func Found(ctx context.Context, o Options, store Store) (*Member, error) {
 	a, err := trust.New(o.Entropy)
 	if err != nil {
@@ -54,19 +54,19 @@ func Found(ctx context.Context, o Options, store Store) (*Member, error) {
 	}
 	if err != nil {
 		dir := filepath.Join(o.Data, folder)
-		_ = os.Remove(filepath.Join(dir, authorityFile)) // first, so that what a crash leaves is no member's
+		_ = os.Remove(filepath.Join(dir, authorityFile)) // first, so that a crash does not leave a directory that looks like a member's
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
 	m.start(s)
 	return m, nil
 }
 
-// Token lets nodes in for a while.
+// Token returns a join token that is valid for the given time.
 func (m *Member) Token(life time.Duration) string {
 	return m.authority().Token(m.Clock.Now().Add(life))
 }
 
-// application and admission are what is said on a link for Join.
+// application and admission are the request and the response on a Join link.
 type (
 	application struct {
 		Token, Address string
@@ -76,7 +76,7 @@ type (
 	}
 	admission struct {
 		Refusal   string `json:",omitempty"`
-		Passing   bool   `json:",omitempty"` // it is worth trying again
+		Passing   bool   `json:",omitempty"` // the refusal is temporary
 		ID        consensus.ID
 		Roster    consensus.Roster
 		Authority []byte
@@ -86,7 +86,7 @@ type (
 // joinPatience is how long a node tries to join: the others may be starting, or choosing a leader.
 const joinPatience = 30 * time.Second
 
-// Join makes an empty directory that of a new member. hosts are nodes of the cluster.
+// Join makes an empty directory a new member's. hosts are addresses of the cluster's nodes.
 func Join(ctx context.Context, o Options, hosts []string, token string) error {
 	if exists(filepath.Join(o.Data, parts[len(parts)-1])) || exists(filepath.Join(o.Data, "PG_VERSION")) {
 		return fmt.Errorf("%s has a database: a node joins with an empty directory, and gets all data from the cluster", o.Data)
@@ -147,7 +147,7 @@ func apply(ctx context.Context, end *link.End, host, token string, o Options) (a
 	return a, link.Receive(c, &a)
 }
 
-// letIn answers a node that wants to join.
+// letIn handles a request to join.
 func (m *Member) letIn(c *link.Conn) {
 	ctx, cancel := context.WithTimeout(m.life, m.Patience())
 	defer cancel()
@@ -180,10 +180,10 @@ func (m *Member) letIn(c *link.Conn) {
 		a = admission{Refusal: err.Error(), Passing: a.Passing}
 		m.Log("a node at %s was not let in: %v", c.RemoteAddr(), err)
 	}
-	_ = link.Send(c, a) // else it asks again
+	_ = link.Send(c, a) // on failure the applicant retries
 }
 
-// reachable refuses an address that would never be of use.
+// reachable refuses an address at which the other members could never reach the applicant.
 func (m *Member) reachable(ctx context.Context, address string) error {
 	const advice = "Give each node --listen with an address that the others reach, or -c datapunk.advertise=HOST:PORT"
 	own, _ := find(m.group.Status().Roster, m.self)

@@ -1,8 +1,8 @@
-// Package member is a node's part in a cluster. It ties the log (cluster/consensus) to the store (kv.Replica), and the node
-// to the others: it lets nodes in, fills them, and tells how they are. Decision 023 has the reasons.
+// Package member runs a node as a member of a cluster. It connects the Raft log (cluster/consensus) to the store (kv.Replica),
+// admits new nodes, sends them snapshots, and reports their status. Decision 023 has the rationale.
 //
-// A member outlives its store. The store is closed and opened again when the member has lost its place as leader, or has
-// got an image; the log goes on meanwhile, so that the member still votes.
+// A member outlives its store. The store is closed and reopened when the member has lost the leadership or has received a
+// snapshot. The Raft log keeps running meanwhile, so the member still votes.
 package member
 
 import (
@@ -28,21 +28,21 @@ import (
 	"datapunk/kv"
 )
 
-// What a member has in the folder of its data directory.
+// The names of a member's folder in the data directory, and of the files in it.
 const (
 	folder        = "cluster"
-	authorityFile = "authority.key" // the last to be written: with it the directory is a member's
+	authorityFile = "authority.key" // written last; its presence marks the directory as a member's
 	logFolder     = "log"
 )
 
-// largeWrite is the size of a write that a store refuses as soon as room is scarce.
+// largeWrite is the size of a write that a store refuses as soon as disk space is low.
 const largeWrite = 1 << 20
 
 // Options of a member.
 type Options struct {
 	Data     string
 	Address  string   // at which the others reach this node
-	Guessed  bool     // nobody has said so, and the node listens on all its addresses
+	Guessed  bool     // Address was not configured, and the node listens on all interfaces
 	Seeds    []string // where other members may be found if their recorded addresses are outdated
 	Region   string
 	Zone     string
@@ -60,16 +60,17 @@ type Options struct {
 	ServeRPC func(from uint64, conn net.Conn)
 }
 
-// Host is the node around a member.
+// Host is the interface of the node that runs a member.
 type Host interface {
 	StoreHost
-	// Roles is a digest of all that decides who may connect, or nil while no store is open.
+	// Roles returns a digest of everything that decides who may connect, or nil while no store is open.
 	Roles() []byte
 	// IsStandby reports whether the open store belongs to a standby cluster.
 	IsStandby() bool
-	// Sessions is how many there are.
+	// Sessions returns the number of open sessions.
 	Sessions() int
-	// Share does a share of the leader's query, until the context ends. The host closes w if it gives no whole answer.
+	// Share runs a fragment of the leader's query until the context ends. The host closes w if it does not write a complete
+	// answer.
 	Share(ctx context.Context, order []byte, w io.WriteCloser)
 	// DiskTrouble returns an error if the disk is stalled or failing. It does not wait.
 	DiskTrouble() error
@@ -83,23 +84,23 @@ type Host interface {
 	Answer(ctx context.Context, question string, body []byte) (any, error)
 }
 
-// Store is an open store and all that is served from it.
+// Store is an open store, with the services that run on it.
 type Store interface {
 	Replica() kv.Replica
 	Watcher() kv.Watcher
-	// Lead calls lead, and lets sessions write afterwards. Each statement has to begin with a call of sure.
+	// Lead calls lead, and then lets sessions write. Each statement must first call sure to verify the leadership.
 	Lead(lead func() error, sure func(context.Context) error) error
 	// Damage lists the damage that has been found in the store's files, and RecordDamage adds to it.
 	Damage() []kv.CorruptionError
 	RecordDamage(*kv.CorruptionError)
-	// Reveal lets readers see the commits up to a ticket that a majority has.
+	// Reveal makes the commits up to a ticket visible, once a majority has them.
 	Reveal(ticket uint64)
 	// Close ends the sessions and closes the store. rest, if not nil, is called between the two.
 	Close(rest func()) error
 }
 
-// StaleReader is a Store that can serve old snapshots after it has been deposed. It stays open until there is a leader again, since
-// only that can tell which of its last commits count.
+// StaleReader is a Store that can serve old snapshots after it has been deposed. It stays open until there is a new leader,
+// since only that can decide which of its last commits survive.
 type StaleReader interface {
 	// ServeStale ends all other uses of the store. Close follows.
 	ServeStale()
@@ -113,7 +114,7 @@ type Member struct {
 	router    *link.Router
 	rotation  rotation
 	gossip    *gossip.Gossip
-	gossips   atomic.Bool // it is started
+	gossips   atomic.Bool // gossip has started
 	watched   watched
 	versions  versions
 	idle      idleLinks
@@ -123,26 +124,26 @@ type Member struct {
 	hosted    sync.Map          // kv.GroupID → *GroupReplica
 
 	ready chan struct{}   // closed when links may be made
-	ended context.Context // is over from the start
+	ended context.Context // an already cancelled context, for calls that must not wait
 }
 
-// State is what a member's store does.
+// State is the state of a member's store.
 type State int32
 
 // The states.
 const (
-	Opening State = iota // it waits for an image, or for the log's word on its last commits
+	Opening State = iota // waiting for a snapshot, or for Raft to decide the fate of its last commits
 	Following
 	Leading
 )
 
-// State is the member's.
+// State returns the state of the replica's store.
 func (m *replica) State() State { return State(m.state.Load()) }
 
-// ID is the member's number.
+// ID returns the member's ID.
 func (m *Member) ID() uint64 { return uint64(m.self) }
 
-// Is tells whether a data directory is a member's.
+// Is reports whether a data directory belongs to a cluster member.
 func Is(data string) bool {
 	_, err := os.Stat(filepath.Join(data, folder, authorityFile))
 	return err == nil
@@ -204,7 +205,7 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 	return m, err
 }
 
-// policy is the owner's, with the regions and zones that gossip tells.
+// policy returns the configured policy, with the regions and zones known from gossip.
 func (m *Member) policy() consensus.Policy {
 	p := m.Policy()
 	if m.gossips.Load() {
@@ -249,7 +250,7 @@ func (m *Member) start(s *serving) {
 	})
 }
 
-// Rest closes the store. A leader gives its place to another first.
+// Rest closes the store. A leader first transfers the leadership.
 func (m *replica) Rest() {
 	m.stop()
 	<-m.stopped
@@ -368,12 +369,11 @@ func (m *Member) dialAt(ctx context.Context, to consensus.Member, p link.Purpose
 	}
 }
 
-// Serve takes a connection whose startup packet was that of a link, until it ends. session takes the link of a session that
-// another node carries here.
+// Serve handles an inbound link from another node until it ends. It passes the link of a proxied session to session.
 func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 	c, err := m.end().Accept(m.life, raw)
 	if err != nil {
-		return // who dials learns why
+		return // the dialing side reports the error
 	}
 	defer context.AfterFunc(m.life, func() { c.Close() })()
 	defer m.router.Track(c)()
@@ -383,7 +383,7 @@ func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 		m.letIn(c)
 	case c.Purpose == link.Keys:
 		m.serveKeys(c)
-	case c.Purpose == link.Log: // also of a member that was removed, which is told so
+	case c.Purpose == link.Log: // a removed member is served too, so that it learns of its removal
 		m.group.Serve(from, c)
 	case !m.group.Status().Roster.Knows(from):
 	case c.Purpose == link.Probe:
@@ -412,15 +412,15 @@ func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 	}
 }
 
-// ErrBehind: a node could not learn in time how far the leader is, or not get there.
+// ErrBehind is returned when a node cannot learn the leader's commit index in time, or cannot catch up to it.
 var ErrBehind = errors.New("member: no leader is known, or this node is far behind")
 
 // Patience is how long a client waits for a leader, or for its node to catch up.
 func (m *replica) Patience() time.Duration { return 10 * m.Election }
 
-// Fresh returns when the store has all that was committed a staleness ago.
+// Fresh waits until the store has everything that was committed more than staleness ago.
 func (m *Member) Fresh(ctx context.Context, staleness time.Duration) error {
-	if m.group.Fresh(m.ended, staleness) == nil { // as most of the time, which needs no timer
+	if m.group.Fresh(m.ended, staleness) == nil { // the common case needs no timer
 		return nil
 	}
 	patient, cancel := context.WithTimeout(ctx, m.Patience())

@@ -21,8 +21,8 @@ import (
 // A forced recovery makes one member a new cluster, and fences the members of the old one (decision 027).
 
 const (
-	fencedFile = "fenced" // of an old member: why it does not start
-	formerFile = "former" // of the recovered member: a formerMembers
+	fencedFile = "fenced" // in an old member: the reason why it must not start
+	formerFile = "former" // in the recovered member: holds formerMembers
 
 	announceFor   = 30 * 24 * time.Hour
 	leaderTimeout = 2 * time.Second // for each member that Isolate asks whether it leads
@@ -78,7 +78,7 @@ func retireAuthority(ctx context.Context, o Options, dir string) (*trust.Authori
 		return nil, err
 	}
 	old, err := readAuthority(dir)
-	if errors.Is(err, kv.ErrCorrupt) { // the old members cannot be told
+	if errors.Is(err, kv.ErrCorrupt) { // the old members cannot be notified
 		old, err = trust.New(o.Entropy)
 	}
 	if err != nil {
@@ -165,7 +165,7 @@ func (m *Member) CheckRetired(proofs trust.Retirements) {
 	}
 }
 
-// awaitRetirement stops the member for good when CheckRetired says so.
+// awaitRetirement stops the member permanently once CheckRetired has fenced it.
 func (m *Member) awaitRetirement() {
 	select {
 	case <-m.life.Done():

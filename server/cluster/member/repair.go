@@ -34,7 +34,7 @@ type repair struct {
 	source   atomic.Pointer[serving] // the open store
 	known    []kv.CorruptionError    // outlives the store that has found it
 	next     time.Time               // of the next search
-	failures int                     // of attempts in a row
+	failures int                     // consecutive failed attempts
 }
 
 // storeDamage returns the damage that a snapshot would repair.
@@ -75,7 +75,7 @@ func (m *replica) readyToRepair(ctx context.Context, s *serving) bool {
 	if s.tenure == nil {
 		return true
 	}
-	_ = s.Replica().Rest() // else sequences have a gap
+	_ = s.Replica().Rest() // otherwise sequences would have a gap
 	return m.stepDown(ctx) == nil
 }
 

@@ -16,9 +16,9 @@ import (
 type StoreHost interface {
 	// Open opens the store as a follower, and serves readers from it. While it waits for the log, image copies the store.
 	Open(ctx context.Context, log kv.Log, waiting func(image func(dir string) error)) (Store, error)
-	// Room is an error if the store would refuse a write of so many bytes. Small ones go on for longer than large ones.
+	// Room returns an error if the store would refuse a write of that size. As the disk fills, large writes are refused first.
 	Room(bytes int) error
-	// Fatal takes an error after which the replica cannot go on.
+	// Fatal reports an error from which the replica cannot recover.
 	Fatal(error)
 }
 
@@ -36,7 +36,7 @@ type replica struct {
 
 	life      context.Context
 	endLife   func()
-	running   sync.WaitGroup // what ends with life
+	running   sync.WaitGroup // the goroutines that end with life
 	stop      func()         // ends following
 	stopped   chan struct{}  // closed when the store is closed for good
 	state     atomic.Int32   // a State
@@ -56,7 +56,7 @@ func (m *replica) init(ctx context.Context, o Options, owner StoreHost, connect 
 func (m *replica) logOptions(policy func() consensus.Policy) consensus.Options {
 	return consensus.Options{Dir: filepath.Join(m.dir, logFolder), Clock: m.Clock, Election: m.Election, Policy: policy, Log: m.Log,
 		SendImage: m.sendImage, ReceiveImage: m.images.receive,
-		Room:    func(int) error { return m.owner.Room(0) }, // it goes on after commits are refused, since a DROP has to be replicated
+		Room:    func(int) error { return m.owner.Room(0) }, // the log continues after commits are refused, since a DROP must be replicated
 		Cramped: func() bool { return m.owner.Room(largeWrite) != nil || m.repair.cause.Load() != nil },
 		Dial: func(ctx context.Context, to consensus.Member) (net.Conn, error) {
 			c, err := m.connect(ctx, to, link.Log)

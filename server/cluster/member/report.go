@@ -14,28 +14,28 @@ import (
 	"datapunk/internal/clusterversion"
 )
 
-// Report is how a cluster is, as one node sees it, and what to do about it.
+// Report describes the health of a cluster as one node sees it, with advice.
 type Report struct {
 	State         string // healthy, degraded or no leader
 	Leader, Term  uint64
-	Voters, Alive int // of the voters
-	MayFail       int // so many more of them, before writes stop
+	Voters, Alive int // the number of voters, and of live voters
+	MayFail       int // how many more voters may fail before writes stop
 	Advice        string
 	Nodes         []Node
 }
 
-// Node is how one node is.
+// Node describes the health of one node.
 type Node struct {
 	gossip.Facts
 	ID      uint64
 	Address string
 	Role    string // leader, voter or spare
 	State   string // ready, filling, behind, stuck, drained, cut off, unreachable or dead
-	Behind  int64  // entries of the log that it has not applied; below 0 if that is not known
+	Behind  int64  // the number of log entries that it has not applied; negative if unknown
 	Advice  string
 }
 
-// farBehind is from how many entries on a node counts as behind.
+// farBehind is the lag, in entries, from which a node counts as behind.
 const farBehind = 10_000
 
 // Report asks the leader, if there is one, and adds what gossip knows.
@@ -98,7 +98,7 @@ func (m *Member) callEach(ctx context.Context, members []consensus.Member) map[u
 	return outcomes
 }
 
-// Votes tells whether this node is a voter, as far as it knows.
+// Votes reports whether this node is a voter, as far as it knows.
 func (m *Member) Votes() bool {
 	for _, x := range m.group.Status().Roster.Members {
 		if x.ID == m.self {
@@ -108,7 +108,7 @@ func (m *Member) Votes() bool {
 	return false
 }
 
-// report makes a Report of a status, which has Peers if it is the leader's.
+// report builds a Report from a Raft status. Only the leader's status has Peers.
 func report(s consensus.Status, alive map[uint64]gossip.Facts, policy consensus.Policy, silence time.Duration) Report {
 	r := Report{State: "healthy", Leader: uint64(s.Leader), Term: s.Term}
 	stuck := 0 // voters that answer, but cannot acknowledge commits

@@ -11,13 +11,14 @@ import (
 	"datapunk/cluster/link"
 )
 
-// The leader asks other nodes for shares of a query. What is asked and answered is the sessions' business.
+// The leader sends fragments of a distributed query to other nodes. This file only transports them; package distsql defines the
+// requests and responses.
 
-// mostOrder is how long the order for a share may be. A longer one is done by the leader itself.
+// mostOrder is the maximum size of a fragment request. The leader runs a larger one itself.
 const mostOrder = 16 << 20
 
-// Helpers are the other nodes that could do a share now, if this one leads. They have its version, since the rows travel as
-// they lie in memory.
+// Helpers returns the other nodes that could run a fragment now, if this node leads. They must have its version, since rows are
+// sent in their in-memory layout.
 func (m *Member) Helpers() (ids []uint64) {
 	s, alive := m.group.Status(), m.gossip.Alive()
 	for _, x := range s.Roster.Members {
@@ -30,8 +31,8 @@ func (m *Member) Helpers() (ids []uint64) {
 	return ids
 }
 
-// Share sends a node an order, and waits until its answer begins. That ends with the context, or when the node falls silent.
-// Who has read all of it calls done, so that the link can take another order.
+// Share sends a fragment request to a node, and waits for the start of the response. That is cut off when the context ends or
+// the node stops responding. After reading all of it, the caller calls done so that the link can be reused.
 func (m *Member) Share(ctx context.Context, to uint64, order []byte) (answer *bufio.Reader, done func(), err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	context.AfterFunc(ctx, m.watched.add(&canceller{cancel}, func(s *consensus.Status) bool {
@@ -58,25 +59,25 @@ func (m *Member) Share(ctx context.Context, to uint64, order []byte) (answer *bu
 				}
 			}, nil
 		}
-		if !used || ctx.Err() != nil { // else the other node has closed the link while it was idle
+		if !used || ctx.Err() != nil { // otherwise the other node closed the idle link, so retry
 			return nil, nil, err
 		}
 	}
 }
 
-// shareLink is the leader's end of a link for shares.
+// shareLink is the leader's end of a link for fragments.
 type shareLink struct {
 	conn    *link.Conn
 	answers *bufio.Reader
 }
 
-// idleLinks wait for the next order, since to make one takes as long as a small share.
+// idleLinks is a pool of links for fragments, since opening one takes as long as running a small fragment.
 type idleLinks struct {
 	mu sync.Mutex
 	to map[uint64][]shareLink
 }
 
-// mostIdle is how many are kept for one node.
+// mostIdle limits the idle links to one node.
 const mostIdle = 4
 
 func (p *idleLinks) take(to uint64) (l shareLink, found bool) {
@@ -101,7 +102,7 @@ func (p *idleLinks) put(to uint64, l shareLink) {
 	p.to[to] = append(p.to[to], l)
 }
 
-// close closes those to the nodes that are not wanted.
+// close closes the idle links to nodes for which wanted is false.
 func (p *idleLinks) close(wanted func(id uint64) bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -115,7 +116,7 @@ func (p *idleLinks) close(wanted func(id uint64) bool) {
 	}
 }
 
-// doShares answers one order after another, until the leader closes the link or goes.
+// doShares serves fragment requests in turn, until the leader closes the link or is gone.
 func (m *Member) doShares(c *link.Conn) {
 	term := m.group.Status().Term
 	defer m.watched.add(c, func(s *consensus.Status) bool { return s.Term != term || s.Leader == 0 })()

@@ -10,10 +10,10 @@ import (
 	"datapunk/kv"
 )
 
-// Tools know a cluster as a primary with standbys, and count in positions of the stream. The log counts entries. So a member
-// keeps some milestones that tie the two together.
+// Monitoring tools see a cluster as a primary with standbys, and measure progress in positions of the change stream (LSNs).
+// Raft counts log entries instead. So a member records milestones that map one to the other.
 
-// milestone says where the stream ends after an entry, and when this node got there.
+// milestone has the stream position after a log entry, and the time at which this node applied it.
 type milestone struct {
 	index uint64
 	end   kv.Position
@@ -22,7 +22,7 @@ type milestone struct {
 
 const mostMilestones = 512
 
-// milestones are in the order of the log. The older they are, the further apart.
+// milestones is a list in log order. Older milestones are kept more sparsely.
 type milestones struct {
 	mu   sync.Mutex
 	list []milestone
@@ -44,7 +44,7 @@ func (x *milestones) add(next milestone) {
 	x.list = append(x.list, next)
 }
 
-// progress is how far one is who has the log up to an index. It errs on the side of less.
+// progress returns the Progress of a node that has the log up to index. It errs low.
 func (x *milestones) progress(index uint64, now time.Time) (p Progress) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -58,32 +58,32 @@ func (x *milestones) progress(index uint64, now time.Time) (p Progress) {
 	return p
 }
 
-// passed notes how far a store has followed.
+// passed records a milestone for the store's current position.
 func (m *replica) passed(r kv.Replica) {
 	m.milestones.add(milestone{r.Next() - 1, r.End(), m.Clock.Now()})
 }
 
-// Progress is how far a node has come with the stream.
+// Progress is a node's position in the change stream.
 type Progress struct {
 	End kv.Position   // 0 if that is not known
-	Lag time.Duration // for how long the leader has had more
+	Lag time.Duration // how long the leader has been ahead of End
 }
 
-// Partner is a node that this one sends the log to, or gets it from.
+// Partner is a node to which this one sends the Raft log, or from which it receives it.
 type Partner struct {
 	ID      uint64
 	Address string
 	Heard   time.Time
 	Leads   bool
 
-	// These are of a follower.
+	// The remaining fields are set for a follower.
 	Voter                 bool
 	State                 string // startup, backup, catchup or streaming, as PostgreSQL calls it
 	Sent, Stored, Applied Progress
 }
 
-// Partners are the followers that a leader hears, or the leader that a follower hears. agreed is a position that a majority
-// had before the call.
+// Partners returns the followers with which a leader is in contact, or a follower's leader. agreed is a position that a
+// majority had before the call.
 func (m *Member) Partners(agreed kv.Position) (list []Partner) {
 	s, now := m.group.Status(), m.Clock.Now()
 	progress := func(index uint64) Progress {
@@ -97,7 +97,7 @@ func (m *Member) Partners(agreed kv.Position) (list []Partner) {
 		p := Partner{ID: uint64(x.ID), Address: x.Address, Voter: x.Voter}
 		peer, follows := s.Peers[x.ID]
 		switch {
-		case follows && peer.Silent <= m.silence() && (peer.Match > 0 || peer.Filling): // a new leader has not heard of the dead yet
+		case follows && peer.Silent <= m.silence() && (peer.Match > 0 || peer.Filling): // a new leader has not yet noticed which followers are dead
 			p.Heard, p.State = now.Add(-peer.Silent), standbyState(peer, s.Committed)
 			p.Sent, p.Stored, p.Applied = progress(peer.Sent), progress(peer.Match), progress(peer.Applied)
 		case x.ID == s.Leader && x.ID != s.Self && s.LeaderSilent <= m.silence():
@@ -122,5 +122,5 @@ func standbyState(p consensus.Peer, committed uint64) string {
 	return "streaming"
 }
 
-// silence is for how long a node is not heard until it counts as gone.
+// silence returns the time without contact after which a node counts as gone.
 func (m *Member) silence() time.Duration { return 2 * m.Election }

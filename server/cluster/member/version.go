@@ -25,7 +25,8 @@ import (
 
 const versionsFile = "versions"
 
-// versions outlasts a restart, since gossip knows nothing of a member that is down, and the log runs before the catalog is read.
+// versions is the persistent record of the required and reported cluster versions. It must survive a restart, since gossip
+// knows nothing of a member that is down, and Raft starts before the catalog is read.
 type versions struct {
 	refused  sync.Map // the IDs of the members whose refusal has been logged
 	mu       sync.Mutex
