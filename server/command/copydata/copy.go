@@ -39,7 +39,7 @@ type Env struct {
 
 // Input is the rows of a COPY FROM (plan.Rows).
 type Input struct {
-	// Inserted, if not nil, tells how many rows have passed the statement's WHERE.
+	// Inserted, if not nil, returns the number of rows that have passed the statement's WHERE clause.
 	Inserted func() int64
 
 	rows interface {
@@ -54,7 +54,7 @@ type Input struct {
 	triggers bool
 	copying  *copying
 	given    int64
-	before   int64 // rows given before the last batch
+	before   int64 // the number of rows returned before the last batch
 	skipped  int64 // passed to a hook
 	closers  []func()
 }
@@ -153,10 +153,10 @@ func drain(source client.CopySource) error {
 	}
 }
 
-// Total is how many rows were read.
+// Total returns the number of rows read.
 func (in *Input) Total() int { return in.rows.Total() }
 
-// Context tells triggers which line they are called for. It is nil if there are no triggers or no lines.
+// Context returns the error context that names the current line, for triggers. It is nil if there are no triggers or no lines.
 func (in *Input) Context() *copyio.Rows {
 	if !in.triggers {
 		return nil
@@ -191,7 +191,7 @@ func (in *Input) Locate(e *pgerr.Error, row int) *pgerr.Error {
 	return e
 }
 
-// Finish reports skipped rows, waits for the program, if there is one, and tells whether it has failed.
+// Finish reports skipped rows, waits for the program, if there is one, and reports whether it has failed.
 func (in *Input) Finish() error {
 	in.rejects.Report()
 	program := in.program
@@ -208,11 +208,11 @@ func (in *Input) Close() {
 	}
 }
 
-// Query is what a COPY TO writes.
+// Query is the source of a COPY TO.
 type Query struct {
 	Relation types.OID // 0 if the statement has a query of its own
 	Columns  []client.Column
-	// Run gives all rows, and Rows tells how many it has given so far.
+	// Run passes all rows to out, and Rows returns the number passed so far.
 	Run  func(out func(*vector.Batch) error) error
 	Rows func() int64
 }

@@ -18,7 +18,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// formOptions are those of a COPY in one of the formats that are not PostgreSQL's own, nil for all others.
+// formOptions parses the options of a COPY in a format that PostgreSQL lacks. It returns nil for PostgreSQL's formats.
 func formOptions(sql string, options []*pg.Node, from bool) (*Copy, error) {
 	f := &Copy{options: format.Options{}}
 	for _, o := range options {
@@ -57,7 +57,7 @@ func formOptions(sql string, options []*pg.Node, from bool) (*Copy, error) {
 			f.options[d.Defname] = "true"
 		}
 	}
-	f.Binary = true // to the client, who is to send and keep the bytes as they are
+	f.Binary = true // so that the client transfers the bytes unchanged
 	return f, f.options.Check("COPY format "+f.formName, known)
 }
 
@@ -67,7 +67,7 @@ type received struct {
 	space *spill.Space
 }
 
-// List gives the name as it is.
+// List returns the name as it is.
 func (r received) List(name string) ([]string, error) { return []string{name}, nil }
 
 func (r received) Open(name string) (*format.File, error) {
@@ -151,7 +151,7 @@ func (r *formRows) Close() {
 	r.sent.Close()
 }
 
-// copyPieces is a sink for who writes bytes (io.Writer).
+// copyPieces adapts a Sink to io.Writer.
 type copyPieces struct{ out Sink }
 
 func (w copyPieces) Write(b []byte) (int, error) {

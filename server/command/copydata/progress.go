@@ -8,7 +8,7 @@ import (
 	"datapunk/types"
 )
 
-// copying is the progress of a COPY. It stands between the statement and its file, to count what passes.
+// copying tracks the progress of a COPY. It wraps the statement's file, to count the bytes.
 type copying struct {
 	progress *tally.Progress
 	relation types.OID
@@ -53,7 +53,7 @@ type countedSink struct {
 	bytes int64 // that are not noted yet
 }
 
-// notedBytes is after how many bytes a COPY TO tells how far it is.
+// notedBytes is the number of bytes between progress reports of a COPY TO.
 const notedBytes = 8 << 10
 
 func (c *countedSink) CopyData(b []byte) error {

@@ -17,13 +17,13 @@ type Sink interface {
 	CopyDone() error
 }
 
-// Writer gives a sink rows in one of PostgreSQL's formats, each in a piece of its own.
+// Writer encodes rows in one of PostgreSQL's formats, and passes each to a sink separately.
 type Writer struct {
 	out     Sink
 	layout  *utility.CopyFormat
 	values  *format.Context
 	columns int
-	line    []byte // what goes with the next row
+	line    []byte // pending bytes that are sent with the next row
 	text    []byte
 	plain   []bool // by column of the current batch; see isPlain
 }
@@ -127,7 +127,7 @@ func (w *Writer) fields(cols []*vector.Vector, row int) (err error) {
 	return nil
 }
 
-// binary makes it in binary format: the number of fields, and each behind its length.
+// binary encodes a row in binary format: the number of fields, and then each with its length.
 func (w *Writer) binary(cols []*vector.Vector, row int) (err error) {
 	w.line = binary.BigEndian.AppendUint16(w.line, uint16(len(cols)))
 	for _, v := range cols {
@@ -144,7 +144,7 @@ func (w *Writer) binary(cols []*vector.Vector, row int) (err error) {
 	return nil
 }
 
-// escaped is how many bytes a text takes in a line at the most.
+// escaped returns the maximum size of a text after escaping.
 func escaped(f *utility.CopyFormat, text []byte) int {
 	if len(text) < budget.Large {
 		return 2*len(text) + 2
