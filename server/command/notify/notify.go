@@ -17,7 +17,7 @@ import (
 	"datapunk/types"
 )
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	// Coordinates reports whether the transaction writes from a follower, which gets its notifications back from the leader.
@@ -89,7 +89,7 @@ func (p *Hub) Usage() float64 { return float64(p.queued.Load()) / maxQueued }
 // sessions once the commit is durable, and reach their clients between transactions. In a cluster they are also written to the
 // commit stream, and a follower delivers them when the commit becomes visible.
 
-// The limits of PostgreSQL, and how many bytes may wait for clients.
+// PostgreSQL's limits, and the maximum bytes that may be queued for clients.
 const (
 	maxChannel = 63
 	maxPayload = 7999
