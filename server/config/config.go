@@ -1,4 +1,4 @@
-// Package config is the options of a node: from flags to one checked struct.
+// Package config parses a node's command-line flags into one validated struct of options.
 package config
 
 import (
@@ -13,25 +13,24 @@ import (
 	"datapunk/kv/disk"
 )
 
-// Options are what a node is started with.
+// Options are a node's startup options.
 type Options struct {
 	Data   string // directory
-	File   string // of settings, "": postgresql.conf in the data directory, if it is there
-	Listen string // HOST:PORT; several hosts have commas between them
-	Local  bool   // nobody may connect but by a unix socket, whose name has the port
+	File   string // the configuration file; "" means postgresql.conf in the data directory, if it exists
+	Listen string // HOST:PORT; several hosts are separated by commas
+	Local  bool   // accept only Unix socket connections; the port is part of the socket's name
 	Socket string // directory of the unix socket, or several with commas; "" for none
 	Cache  int64  // bytes of block cache, 0: the default
 	Memory int64  // bytes that statements may use together, 0: half of the machine's
 
-	// SpillRows, if not 0, is how many rows an operator may hold: tests of what happens
-	// beyond make it small.
+	// SpillRows, if not 0, forces operators to spill after that many rows. It is for tests.
 	SpillRows int
-	// Segments: every table is kept column by column too, whatever it has, and at once.
+	// Segments builds column segments for every table at once, whatever its size.
 	Segments bool
-	// ScanParts, if not 0, is into how many parts everything goes that several goroutines may do.
+	// ScanParts, if not 0, forces parallel work to be split into that many parts.
 	ScanParts int
 
-	// Settings are given by name, as SET has them; also those that only a start can change.
+	// Settings has values by name, in the syntax of SET. It may include settings that can change only at startup.
 	Settings map[string]string
 
 	// Log is where the server's log goes, if it is not collected in files; nil: stderr.
@@ -39,14 +38,14 @@ type Options struct {
 	// Syslog is the socket of the system's logger, for log_destination = syslog; "": platform.SystemLogger.
 	Syslog string
 
-	// Password is that of the superuser; with it, every TCP connection needs one.
+	// Password is the superuser's password. If it is set, every TCP connection must authenticate.
 	Password string
-	// Join is nodes of a cluster, with commas between them, which a new directory joins by Token.
+	// Join is a comma-separated list of nodes of a cluster, which a new directory joins with Token.
 	Join, Token string
 	// NoCreate makes the start fail if the directory has no database and joins no cluster.
 	NoCreate bool
-	// Locale is that of a new directory's databases, such as en_US.UTF-8; "": they sort by code point. LocaleProvider is libc or
-	// icu; "": libc.
+	// Locale is the locale of a new directory's databases, such as en_US.UTF-8. With "" they sort by code point. LocaleProvider
+	// is libc, the default, or icu.
 	Locale, LocaleProvider string
 	// TLSCert and TLSKey replace the certificate in the data directory.
 	TLSCert, TLSKey string
@@ -65,7 +64,7 @@ type Options struct {
 	FS disk.FS
 }
 
-// Defaults are the options without flags.
+// Defaults returns the options that apply without flags.
 func Defaults() Options {
 	return Options{Data: "./datapunk-data", Listen: "localhost:5432", Socket: "/tmp"}
 }

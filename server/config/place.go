@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// Complete takes from the settings, of the command line or else of the configuration file, what no flag has said of where the
-// node is: its directory, its addresses, its sockets.
+// Complete fills in the node's data directory, addresses and sockets from the settings on the command line or in the
+// configuration file. said has the options that flags have already set.
 func (o *Options) Complete(said map[string]bool) error {
 	take := func(name string) (string, bool) {
 		value, ok := o.Settings[name]
@@ -65,8 +65,8 @@ func (o *Options) Complete(said map[string]bool) error {
 	return nil
 }
 
-// Addresses are where to listen: localhost is both IPv4 and IPv6, * every address of the machine. Beyond loopback somebody has to
-// be asked who he is: guarded tells that rules say of whom and how.
+// Addresses returns the addresses to listen on. localhost means both IPv4 and IPv6, and * means all interfaces. An address
+// beyond loopback requires authentication; guarded says that rules for it exist.
 func (o *Options) Addresses(guarded bool) (list []string, port string, err error) {
 	hosts, port, err := net.SplitHostPort(o.Listen)
 	if err != nil {
@@ -92,7 +92,7 @@ func (o *Options) Addresses(guarded bool) (list []string, port string, err error
 	return list, port, nil
 }
 
-// Sockets are the directories of the unix sockets.
+// Sockets returns the directories of the Unix sockets.
 func (o *Options) Sockets() (list []string) {
 	for dir := range strings.SplitSeq(o.Socket, ",") {
 		if dir = strings.TrimSpace(dir); dir != "" {
