@@ -1,4 +1,4 @@
-// Package auditing tells an ext.Auditor what a session runs.
+// Package auditing reports a session's statements to an ext.Auditor.
 package auditing
 
 import (
