@@ -36,7 +36,7 @@ import (
 	"datapunk/types"
 )
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	ExtensionSession ext.Session
