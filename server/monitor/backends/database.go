@@ -32,7 +32,7 @@ type writersRequest struct {
 	Terminate bool
 }
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	Host        ext.Host
