@@ -12,38 +12,38 @@ import (
 	"datapunk/internal/durable"
 )
 
-// Files is where logging_collector puts the log; see the settings of the same names.
+// Files configures the log files of logging_collector.
 type Files struct {
-	Data      string        // the data directory, whose current_logfiles names the files; "": none
-	Directory string        // in Data, unless it is absolute
+	Data      string        // the data directory, in which current_logfiles is written; may be ""
+	Directory string        // relative to Data, unless it is absolute
 	Name      string        // log_filename, with strftime's escapes
 	Age       time.Duration // log_rotation_age, 0: never
-	Size      int64         // log_rotation_size in bytes, 0: any
+	Size      int64         // log_rotation_size in bytes; 0 means no limit
 	Truncate  bool          // log_truncate_on_rotation
 	Mode      os.FileMode
 }
 
-// collector has the open files, by destination. As in PostgreSQL, all begin anew at round times and are named after these, and
-// each one does when it has reached its size.
+// collector has the open log file of each destination. As in PostgreSQL, all are rotated at multiples of the rotation age and
+// named after that time, and each is also rotated when it reaches the size limit.
 type collector struct {
 	Files
 	open map[string]*logFile
-	next time.Time // when others begin; zero: never
+	next time.Time // the next time-based rotation; zero means never
 }
 
 type logFile struct {
 	*os.File
-	name string // as log_directory has it
+	name string // the path, starting with log_directory
 	size int64
 }
 
-// collected are the destinations that have files.
+// collected lists the destinations that are written to files.
 var collected = []string{"stderr", "csvlog", "jsonlog"}
 
-// suffixes of the files, beside that of log_filename.
+// suffixes has the file name suffixes of the structured formats.
 var suffixes = map[string]string{"csvlog": ".csv", "jsonlog": ".json"}
 
-// write writes a line; instead takes it if there is no file to be had.
+// write writes a line to a destination's file, or to instead if that cannot be opened.
 func (f *collector) write(destination string, now time.Time, line []byte, instead io.Writer) {
 	if !f.next.IsZero() && !now.Before(f.next) {
 		for _, d := range collected {
@@ -63,7 +63,7 @@ func (f *collector) write(destination string, now time.Time, line []byte, instea
 	instead.Write(line)
 }
 
-// round is the last round time, by the clock on the wall.
+// round returns the last multiple of the rotation age in local time.
 func (f *collector) round(now time.Time) time.Time {
 	_, offset := now.Zone()
 	age := int64(f.Age / time.Second)
@@ -76,7 +76,7 @@ func (f *collector) schedule(now time.Time) {
 	}
 }
 
-// begin opens the file of a time. If that fails the old one stays, and a later line tries again.
+// begin opens the file for a time. If that fails, the old file stays in use, and a later line tries again.
 func (f *collector) begin(destination string, at time.Time, truncate bool) {
 	name, old := filepath.Join(f.Directory, stamp(f.Name, at)), f.open[destination]
 	if suffix := suffixes[destination]; suffix != "" {
@@ -110,7 +110,7 @@ func (f *collector) begin(destination string, at time.Time, truncate bool) {
 	}
 }
 
-// rotate begins the files of some destinations, and closes the others.
+// rotate starts new files for the given destinations, and closes the others.
 func (f *collector) rotate(destinations []string, now time.Time) {
 	for _, d := range collected {
 		if slices.Contains(destinations, d) {
@@ -124,7 +124,7 @@ func (f *collector) rotate(destinations []string, now time.Time) {
 	f.schedule(now)
 }
 
-// change takes new settings. Other files begin only if they are to have other names, or there are to be other ones.
+// change applies new settings. It rotates only if the file names or the destinations change.
 func (f *collector) change(to Files, destinations []string, now time.Time) {
 	old := f.Files
 	f.Files = to
@@ -136,10 +136,10 @@ func (f *collector) change(to Files, destinations []string, now time.Time) {
 	}
 }
 
-// Current is the file in the data directory that names the files of the log.
+// Current is the file in the data directory that lists the current log files.
 const Current = "current_logfiles"
 
-// list writes it.
+// list writes the file Current.
 func (f *collector) list() {
 	if f.Data == "" {
 		return

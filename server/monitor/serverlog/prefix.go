@@ -34,7 +34,7 @@ func (j *Journal) prefix(b []byte, l *Line, c *Client, now time.Time) []byte {
 	return b
 }
 
-// escape is what a letter of the prefix stands for.
+// escape returns the value of a % escape in log_line_prefix.
 func (j *Journal) escape(letter byte, l *Line, c *Client, now time.Time) string {
 	known := func(s string) string {
 		if s == "" && l.Client != nil {
@@ -92,13 +92,13 @@ func backend(l *Line) string {
 	switch {
 	case l.Client == nil:
 		return cmp.Or(l.Backend, "postmaster")
-	case l.Client.User == "": // he has not said yet who he is
+	case l.Client.User == "": // the startup message has not arrived yet
 		return "not initialized"
 	}
 	return "client backend"
 }
 
-// session is the number by which all lines of a session are found.
+// session returns the session ID that all lines of a session share (%c).
 func session(c *Client) string { return fmt.Sprintf("%x.%x", c.Start.Unix(), c.PID) }
 
 func virtual(l *Line, c *Client) string {

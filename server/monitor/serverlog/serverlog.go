@@ -1,8 +1,8 @@
-// Package serverlog writes the server's log as PostgreSQL writes its own, so that whatever reads that one (pgBadger,
-// shippers of logs, people) reads this one too: as text with a prefix, as csvlog, as jsonlog and to syslog.
+// Package serverlog writes the server log in PostgreSQL's formats, so that tools such as pgBadger and log shippers can read it:
+// text with a line prefix, csvlog, jsonlog and syslog.
 //
-// What is worth a line is decided by those who have something to say; this package knows only how it looks and where
-// it goes. A line that cannot be written is lost: the log never stops the server.
+// Callers decide what to log; this package only formats and routes it. A line that cannot be written is dropped, so logging
+// never stops the server.
 package serverlog
 
 import (
@@ -18,27 +18,27 @@ import (
 	"datapunk/sql/redact"
 )
 
-// Client is who a line is about: a session, or a connection on its way to one.
+// Client identifies the session or connection to which a line belongs.
 type Client struct {
 	User, Database string
 	Application    string
 	Host, Port     string // "[local]" and "" for the unix socket
 	PID            int32
 	Start          time.Time
-	Gone           bool     // his session has ended
-	lines          [4]int64 // so far, by destination: each counts its own
+	Gone           bool     // its session has ended
+	lines          [4]int64 // the line counter of each destination
 }
 
 // Line is one message. Fields that are not known are empty.
 type Line struct {
 	*pgerr.Error
-	Client    *Client // nil: the server itself
-	Backend   string  // which part of the server, "": the one that listens, or the client's
-	Tag       string  // of the command that runs
+	Client    *Client // nil for the server's own messages
+	Backend   string  // the backend type; "" means the listener or the client's backend
+	Tag       string  // of the running command
 	XID       uint32
-	Virtual   uint32 // which of the session's transactions is under way, 0: none
-	Query     int64  // what pg_stat_statements calls statements of its kind
-	Statement string // that is to be shown with it
+	Virtual   uint32 // the transaction's sequence number in the session, or 0
+	Query     int64  // the query ID, as in pg_stat_statements
+	Statement string // the statement to log with the message
 	Verbosity string // log_error_verbosity of the session, "": the server's
 }
 
@@ -50,7 +50,7 @@ const (
 	toSyslog
 )
 
-// Format is how lines look; see the settings of the same names.
+// Format has the settings that control the appearance and destinations of lines.
 type Format struct {
 	Destinations []string // stderr, csvlog, jsonlog, syslog
 	Syslog       Syslog
@@ -59,7 +59,7 @@ type Format struct {
 	Zone         *time.Location
 }
 
-// Journal is a node's log.
+// Journal is a node's server log.
 type Journal struct {
 	now   func() time.Time
 	start time.Time
@@ -68,13 +68,13 @@ type Journal struct {
 		sync.Mutex
 		format Format
 		stderr io.Writer
-		files  *collector // nil: all goes to stderr
+		files  *collector // nil if everything goes to stderr
 		recent recent
 		own    Client // the server's lines
 	}
 }
 
-// New makes a journal that writes to stderr, or to files if there are any.
+// New returns a journal that writes to files or, if files is nil, to stderr.
 func New(format Format, stderr io.Writer, files *Files, pid int, now func() time.Time) *Journal {
 	j := &Journal{now: now, start: now(), pid: pid}
 	j.mu.stderr = stderr
@@ -83,7 +83,7 @@ func New(format Format, stderr io.Writer, files *Files, pid int, now func() time
 	return j
 }
 
-// Change has the lines that follow look otherwise, or go to other files.
+// Change applies a new format and file configuration to the following lines.
 func (j *Journal) Change(format Format, files *Files) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -97,7 +97,7 @@ func (j *Journal) Change(format Format, files *Files) {
 	j.mu.files.change(*files, format.Destinations, j.now().In(format.Zone))
 }
 
-// Rotate begins other files, and tells whether the log is in files at all.
+// Rotate starts new log files, and reports whether the log is written to files.
 func (j *Journal) Rotate() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -107,14 +107,14 @@ func (j *Journal) Rotate() bool {
 	return j.mu.files != nil
 }
 
-// OnStderr tells whether lines go to the process's own stderr.
+// OnStderr reports whether lines go to the process's own stderr.
 func (j *Journal) OnStderr() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return j.mu.files == nil && slices.ContainsFunc(j.mu.format.Destinations, func(d string) bool { return d != "syslog" })
 }
 
-// Printf writes a line of the server's own.
+// Printf writes a LOG message that belongs to no session.
 func (j *Journal) Printf(format string, args ...any) {
 	j.Write(&Line{Error: &pgerr.Error{Severity: "LOG", Message: fmt.Sprintf(format, args...)}})
 }
@@ -137,7 +137,7 @@ func (j *Journal) Write(l *Line) {
 		l.Verbosity = j.mu.format.Verbosity
 	}
 	j.mu.recent.add(l, c, now)
-	var text []byte // made once, since its lines are numbered
+	var text []byte // formatted only once, since that advances the line numbers
 	plain := func() []byte {
 		if text == nil {
 			text = j.text(nil, l, c, now)
@@ -150,7 +150,7 @@ func (j *Journal) Write(l *Line) {
 	for _, destination := range j.mu.format.Destinations {
 		switch {
 		case destination == "syslog":
-		case j.mu.files == nil: // as PostgreSQL without its collector: all destinations are one
+		case j.mu.files == nil: // as in PostgreSQL without its collector, all destinations go to stderr
 			j.mu.stderr.Write(plain())
 			return
 		case destination == "csvlog":
@@ -192,7 +192,7 @@ func code(e *pgerr.Error) string {
 
 const millis = "2006-01-02 15:04:05.000 MST"
 
-// text writes the lines of stderr: the message, and what belongs to it, each with the prefix.
+// text appends the text format: the message and its detail lines, each with the prefix.
 func (j *Journal) text(b []byte, l *Line, c *Client, now time.Time) []byte {
 	add := func(label, text string) {
 		if text != "" || label == severity(l.Error) {

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// Syslog is how lines go to the system's logger; see the settings syslog_*.
+// Syslog configures logging to syslog, from the syslog_* settings.
 type Syslog struct {
 	To       io.Writer // takes one message with each Write
 	Facility int       // 0 for local0
@@ -23,7 +23,7 @@ const (
 	longestPart = 900
 )
 
-// level is syslog's for a severity (manual, table 20.2).
+// level returns the syslog level of a severity (PostgreSQL manual, table 20.2).
 func level(severity string) int {
 	switch severity {
 	case "PANIC":

@@ -22,7 +22,7 @@ func (j *Journal) csv(b []byte, l *Line, c *Client, now time.Time) []byte {
 			b = append(append(append(b, '"'), strings.ReplaceAll(s, `"`, `""`)...), '"')
 		}
 	}
-	quoted := func(s string) { // as text, but never nothing
+	quoted := func(s string) { // like text, but quotes an empty string
 		if text(s); s == "" {
 			b = append(b, `""`...)
 		}
