@@ -33,7 +33,7 @@ func (c *Conn) secure() error {
 		return err
 	}
 	if c.in.Buffered() > 0 {
-		// Sent before the handshake, by whoever is in between.
+		// The data was sent before the handshake, so a man in the middle could have injected it.
 		return fatal(pgerr.ProtocolViolation, "received unencrypted data after SSL request")
 	}
 	if _, err := c.net.Write([]byte{'S'}); err != nil {
@@ -60,14 +60,14 @@ func (c *Conn) handshake(conn net.Conn, cert *tls.Certificate) error {
 	return nil
 }
 
-// Dialog asks a client for its credentials. An error that is no *pgerr.Error means that the client has gone. The message that ends
-// a successful exchange is not sent before Backend.Authenticate returns.
+// Dialog asks a client for its credentials. An error other than a *pgerr.Error means that the client has disconnected. The
+// final message of a successful exchange is not sent until Backend.Authenticate returns.
 type Dialog struct{ c *Conn }
 
 // Retract drops that last message, so that the client does not learn whether it has succeeded.
 func (d Dialog) Retract() { d.c.out = d.c.out[:0] }
 
-// Password asks for a password in clear text. It is not empty.
+// Password asks for a cleartext password. It refuses an empty one.
 func (d Dialog) Password() (string, error) {
 	d.c.authRequest(authPassword, nil)
 	password, err := d.c.passwordResponse()
@@ -83,7 +83,7 @@ func (d Dialog) GSSToken() ([]byte, error) {
 	return d.c.authResponse("GSS")
 }
 
-// GSSReply answers it.
+// GSSReply sends the server's GSSAPI token.
 func (d Dialog) GSSReply(token []byte) { d.c.authRequest(authGSSContinue, token) }
 
 // startSASL offers mechanisms of a family, and returns the client's choice and first message.
@@ -180,7 +180,7 @@ func (c *Conn) authResponse(expected string) ([]byte, error) {
 	return body, nil
 }
 
-// wrongPassword is all that the client learns; the log gets more.
+// wrongPassword returns the generic authentication error for the client. Only the server log gets the reason, forLog.
 func wrongPassword(user, forLog string) error {
 	e := fatal(pgerr.InvalidPassword, "password authentication failed for user \"%s\"", user)
 	e.ForLog = forLog

@@ -7,8 +7,8 @@ import (
 	"datapunk/types"
 )
 
-// call acts on a FunctionCall, by which client libraries read and write large objects (manual,
-// 55.2.6). It is a query of the function alone, whose value goes out in a message of its own.
+// call handles a FunctionCall message, which client libraries use for large objects (PostgreSQL manual, 55.2.6). It runs a
+// query that calls the function, and sends the value in a FunctionCallResponse.
 func (c *Conn) call(ctx context.Context, r *reader) error {
 	oid, ok1 := r.int32()
 	formats, ok2 := r.formats()

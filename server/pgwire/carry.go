@@ -13,26 +13,27 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// A node that follows carries a session to the leader whole: after authentication it passes the bytes on, both ways.
+// A follower proxies a whole session to the leader: after authentication, it forwards the bytes in both directions.
 //
-// Clients do not say that they want a standby (target_session_attrs). They look at in_hot_standby, and ask
-// pg_is_in_recovery() if they were not told. So a carried client is not told, and its session stays here if that
-// question is its first query (probe.go).
+// Clients do not announce that they want a standby (target_session_attrs). They check in_hot_standby, and query
+// pg_is_in_recovery() if that is not reported. So a proxied client is not sent the parameter, and its session stays on this
+// node if its first query is that probe (probe.go).
 
-// Far is a session on another node that is ready for its first query.
+// Far is a session on another node, to which a connection is proxied. It is ready for its first query.
 type Far struct {
 	link     net.Conn
 	in       *bufio.Reader
-	greeting []byte // what the client is to be told first
+	greeting []byte // the startup messages to forward to the client
 	PID      int32
 	Secret   uint32
-	// Route classifies the first statements of the session. The caller of Greet sets it.
+	// Route classifies the first statements of the session. The caller of OpenRemote sets it.
 	Route func(sql string) Route
 	// Node names the other node in errors. The default is "the leader".
 	Node string
 }
 
-// Greet opens a session at the other end of a link, which asks for no password. A refusal there is a *pgerr.Error.
+// Greet opens a session on the node at the other end of a link, which asks for no password. A refusal is returned as a
+// *pgerr.Error.
 func Greet(link net.Conn, user, database string, options map[string]string) (*Far, error) {
 	c := &Conn{net: link, wire: link, in: bufio.NewReaderSize(link, readBuffer), out: make([]byte, 4)}
 	c.int32(protocol3)
@@ -69,7 +70,7 @@ func Greet(link net.Conn, user, database string, options map[string]string) (*Fa
 	}
 }
 
-// settingPrefix marks an option in the startup packet of a carried session, which the first node has read already.
+// settingPrefix marks an option that the proxying node has already parsed, in the startup packet of a proxied session.
 const settingPrefix = "\x01"
 
 func readError(body []byte) *pgerr.Error {
@@ -92,7 +93,7 @@ func readError(body []byte) *pgerr.Error {
 	}
 }
 
-// CancelFar asks the other end of a link to cancel what a session runs, and waits until it has.
+// CancelFar sends a cancel request over a link, and waits until the other node has handled it.
 func CancelFar(link net.Conn, pid int32, secret uint32) {
 	var packet []byte
 	for _, n := range []uint32{16, codeCancel, uint32(pid), secret} {
@@ -106,12 +107,12 @@ func CancelFar(link net.Conn, pid int32, secret uint32) {
 // Abandon closes the link. The client is told that the other node is gone, and that the outcome of a commit is unknown.
 func (f *Far) Abandon() { f.link.Close() }
 
-// carry passes bytes between the client and the leader until either goes. stays tells that the client wants this node in place
-// of the leader, and has had all answers of the leader.
+// carry forwards bytes between the client and the leader until either disconnects. stays reports that the client wants this
+// node instead, and has received all of the leader's responses.
 func (c *Conn) carry(far *Far) (stays bool) {
 	c.out = append(c.out, far.greeting...)
 	c.flush()
-	var leaving atomic.Bool // the link is closed from here
+	var leaving atomic.Bool // this side is closing the link
 	var down sync.WaitGroup
 	var m messages
 	down.Go(func() {
@@ -130,7 +131,7 @@ func (c *Conn) carry(far *Far) (stays bool) {
 	if stays = c.moved == nil && c.probes(far, &m); !stays {
 		c.reading.Lock()
 		defer c.reading.Unlock()
-		if _, err := c.in.WriteTo(far.link); err != nil && !isTimeout(err) { // the other goroutine may have last words
+		if _, err := c.in.WriteTo(far.link); err != nil && !isTimeout(err) { // the other goroutine may still send a final error
 			_ = c.net.SetWriteDeadline(time.Now().Add(lastWords))
 			_ = far.link.SetReadDeadline(time.Now().Add(lastWords))
 			down.Wait()
@@ -148,11 +149,11 @@ func isTimeout(err error) bool {
 	return ok && e.Timeout()
 }
 
-// messages follows the borders of the messages that pass.
+// messages tracks the message boundaries in the forwarded stream.
 type messages struct {
 	head [5]byte
-	have int // of head
-	left int // of the body
+	have int // bytes of head received
+	left int // bytes of the body remaining
 	last byte
 
 	ready  atomic.Int32 // counts ReadyForQuery

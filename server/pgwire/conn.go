@@ -1,9 +1,8 @@
-// Package pgwire speaks PostgreSQL's protocol, version 3.0, with one client.
+// Package pgwire implements the server side of PostgreSQL's frontend/backend protocol, version 3.0.
 //
-// A connection is one goroutine: it reads a message from a reused buffer, lets the
-// session act, and appends what comes back to a write buffer that goes out in one
-// Write when the client waits for it (ReadyForQuery, Flush, or a full buffer). After
-// an error in the extended protocol everything up to Sync is skipped.
+// Each connection has one goroutine. It reads a message into a reused buffer, calls the session, and appends the response to a
+// write buffer. That is sent in one Write at ReadyForQuery or Flush, or when it is full. After an error in the extended query
+// protocol, all messages up to Sync are skipped.
 package pgwire
 
 import (
@@ -31,42 +30,41 @@ import (
 	"datapunk/types/format"
 )
 
-// Session is what a connection asks of the session behind it.
+// Session is the interface through which a connection drives its session.
 type Session interface {
 	Attach(client.Results)
 	PID() int32
 	Parameters() [][2]string
 	Status() byte
-	// IdleTimeout is how many ms the client may be silent now, 0 without end.
+	// IdleTimeout returns the idle timeout in ms that applies now. 0 means none.
 	IdleTimeout() int64
-	// Listens tells whether notifications may come while the client is silent, Heard gives
-	// those to be sent now.
+	// Listens reports whether notifications may arrive while the client is idle. TakeNotifications returns those to send now.
 	Listens() bool
 	Heard() []client.Notification
-	// Silent says whether the client is waited for, which notifications then interrupt. It
-	// returns whether some are there, or have interrupted.
+	// Silent sets whether the connection is waiting for the client, in which case a notification wakes it. It reports whether
+	// any are pending or have woken it.
 	Silent(now bool) bool
-	// OnTerminate sets what interrupts the waiting for the client; Ended is then why.
+	// OnTerminate sets the callback that interrupts the wait for the client. Ended then returns the reason.
 	OnTerminate(wake func())
 	Ended() error
-	// Told hears of each error that the client is told.
+	// Told is called for each error that is sent to the client.
 	Told(*pgerr.Error)
 	Format() *format.Context
 	Encoding() *charset.Set
 	Simple(ctx context.Context, sql string) error
 	Parse(ctx context.Context, name, sql string, params []types.OID) error
-	// Function gives the query that calls a function, and the types of its parameters.
+	// Function returns the query that calls a function, and the types of its parameters.
 	Function(oid types.OID) (sql string, params []types.OID, err error)
 	Bind(ctx context.Context, portal, statement string, formats []int16, values [][]byte) error
 	Statement(name string) ([]*types.Type, []client.Column, error)
-	// SetFormats keeps with a portal how its columns are to go out, and Portal gives that back.
+	// SetFormats stores a portal's result formats, and Portal returns them with its columns.
 	SetFormats(ctx context.Context, portal string, formats []int16) error
 	Portal(ctx context.Context, name string) ([]client.Column, []int16, error)
 	Execute(ctx context.Context, portal string, limit int64) (suspended bool, err error)
 	CloseStatement(name string)
 	ClosePortal(name string)
 	Sync(ctx context.Context) error
-	// Refuse fails the transaction for a message that cannot be acted on, and gives the error for the client.
+	// Refuse fails the transaction because of a message that cannot be processed, and returns the error for the client.
 	Refuse(ctx context.Context, why error) error
 	Close()
 }
@@ -81,40 +79,40 @@ type Backend interface {
 	Watch(abandoned func() bool)
 	// Received hears that the connection is a client's, and no probe's or other node's.
 	Received()
-	// Refused hears why a client gets no session.
+	// Refused is called with the reason why a client gets no session.
 	Refused(user, database string, e *pgerr.Error)
-	// Terms are what holds for all connections.
+	// Terms returns the settings that apply to all connections.
 	Terms() Terms
-	// Certificate is that for TLS, nil for none.
+	// Certificate returns the server's TLS certificate, or nil.
 	Certificate() *tls.Certificate
 	// RequestCertificate adds the verification of clients' certificates to the configuration of a handshake.
 	RequestCertificate(*tls.Config)
 	// Authenticate returns nil if the client is trusted, or proves through its Dialog that it is the role.
 	Authenticate(c Client) error
-	// Secret is the cancel key of a session.
+	// Secret returns the cancel key of a session.
 	Secret(pid int32) uint32
-	// Carry opens the session of a client that may come in on another node, or gives nil if Open is to do so here.
+	// Carry opens the session of an authenticated client on another node. It returns nil if Open should open it on this one.
 	Carry(user, database string, options map[string]string) (*Far, error)
-	// Other takes a connection whose startup packet has nothing but a code, if it knows the code.
+	// Other takes over a connection whose startup packet has only a code. It reports whether it knows the code.
 	Other(c net.Conn, code uint32) bool
-	// HTTP answers a connection that begins with a request.
+	// HTTP serves a connection that begins with an HTTP request.
 	HTTP(c net.Conn, in io.Reader)
 }
 
-// Client is who wants a session.
+// Client describes a client that asks for a session.
 type Client struct {
 	Conn           net.Conn
 	User, Database string
 	Options        map[string]string
-	Certificate    *tls.Certificate // that it was shown, nil if the connection is not encrypted
+	Certificate    *tls.Certificate // the server certificate that it was shown; nil without TLS
 	Dialog         Dialog
 }
 
-// Terms are what the node's settings say of connections.
+// Terms has the node's settings for connections.
 type Terms struct {
-	Startup        time.Duration // that a client has until its session is open
+	Startup        time.Duration // time limit until the session is open
 	BusyPoll       bool          // poll briefly for the next message of a fast client
-	Oldest, Newest uint16        // versions of TLS, 0: as the library has it
+	Oldest, Newest uint16        // TLS versions; 0 selects the library's default
 }
 
 // The limits on what a client may send.
@@ -123,7 +121,7 @@ const (
 	maxMessage = 1 << 30
 	readBuffer = 4 << 10 // of each connection; larger messages bypass it
 	flushAt    = 64 << 10
-	// lastWords is how long a client has to take what is sent after the session was terminated.
+	// lastWords is the time that a client has to receive the final messages after its session was terminated.
 	lastWords = 500 * time.Millisecond
 )
 
@@ -137,30 +135,30 @@ type Conn struct {
 	session        Session
 	user, database string           // as asked for
 	tls            *tls.Certificate // of the secured connection, or nil
-	greeted        bool             // by another node, which has said that it is ready
+	greeted        bool             // the client has had its first ReadyForQuery from another node
 	setup          []string         // the statements that the other node ran before the session stayed here
 	dismissed      bool             // the client has been sent a FATAL error
-	midway         bool             // the client has spoken since the last ReadyForQuery, so it does not count as idle
+	midway         bool             // the client has sent a message since the last ReadyForQuery, so it is not idle
 	in             *bufio.Reader
 	reading        sync.Mutex // guards in while the session is open
 	length         [4]byte    // of message
 	message        []byte
-	refused        error    // why the last message was read without being kept, or nil
-	values         [][]byte // of the Bind at hand, within message
+	refused        error    // why the last message was discarded, or nil
+	values         [][]byte // the current Bind's parameters, pointing into message
 	out            []byte
-	start          int     // of the message being written
+	start          int     // offset in out of the message being written
 	current        []int16 // result formats of the portal being executed; nil: text
-	executing      bool    // an Execute message, whose result is described already
-	calling        bool    // a FunctionCall, whose one value goes out alone
-	err            error   // of writing
-	// interrupted: a COPY needs no more of what the client sends.
+	executing      bool    // handling Execute, which sends no RowDescription
+	calling        bool    // handling FunctionCall, whose result is a single value
+	err            error   // the first write error
+	// interrupted is set when a COPY needs no more data from the client.
 	interrupted atomic.Bool
 	binary      []bool
-	// copyBinary: the COPY to the client that is under way is in binary format.
+	// copyBinary is set if the current COPY TO STDOUT is in binary format.
 	copyBinary bool
 	waits      *wait.Tracker // the session's, or nil
 	columns    []client.Column
-	told       map[string]string // settings, as the client knows them
+	told       map[string]string // the parameter values last reported to the client
 	changed    [][2]string       // since the last ReadyForQuery
 
 	// For a handover.
@@ -184,7 +182,7 @@ func (c *Conn) initSession(ctx context.Context) error {
 	return c.repeatSetup(ctx)
 }
 
-// Serve talks to one client until it goes.
+// Serve serves one client until it disconnects.
 func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 	wire, terms := socket.Direct(c), backend.Terms()
 	if terms.BusyPoll {
@@ -241,7 +239,7 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 			return nil
 		}
 		if ended := conn.session.Ended(); ended != nil {
-			if !conn.dismissed { // the statement has ended by itself, well or with an error of its own
+			if !conn.dismissed { // the statement ended on its own, so the client has not been told yet
 				conn.fail(ended)
 			}
 			conn.flush()
@@ -257,7 +255,7 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 	}
 }
 
-// next waits for a message. What ends the waiting from outside is told the client.
+// next waits for a message. If a timeout or termination ends the wait, it reports that to the client.
 func (c *Conn) next() (byte, []byte, error) {
 	var limit int64
 	if !c.midway {
@@ -269,7 +267,7 @@ func (c *Conn) next() (byte, []byte, error) {
 		idle = time.Now().Add(time.Duration(limit) * time.Millisecond)
 		c.net.SetReadDeadline(idle)
 		if ended := c.session.Ended(); ended != nil {
-			return 0, nil, ended // its interruption has just been overwritten
+			return 0, nil, ended // the deadline that interrupts the read was just overwritten
 		}
 	}
 	var kind byte
@@ -296,7 +294,7 @@ func (c *Conn) next() (byte, []byte, error) {
 	return kind, body, err
 }
 
-// listen waits until the client says something, and sends it notifications meanwhile. idle is the deadline of reading.
+// listen waits for the client's next message, and sends notifications meanwhile. idle is the read deadline.
 func (c *Conn) listen(idle time.Time) error {
 	for {
 		if c.session.Silent(true) {
@@ -309,7 +307,7 @@ func (c *Conn) listen(idle time.Time) error {
 		}
 		err := c.awaitInput()
 		woken := c.session.Silent(false)
-		if woken { // as for a termination, by both deadlines
+		if woken { // the wakeup has set both deadlines, as for a termination
 			c.net.SetReadDeadline(idle)
 			c.net.SetWriteDeadline(time.Time{})
 		}
@@ -356,7 +354,7 @@ func fatal(code pgerr.Code, message string, args ...any) *pgerr.Error {
 // read reads one message into the reused buffer.
 func (c *Conn) read() (byte, []byte, error) { return c.readUpTo(maxMessage) }
 
-// fill reads all of a part of a message. One that has begun is read to its end, also when a COPY is interrupted.
+// fill reads len(b) bytes. A message that has begun is read to its end, even if a COPY is interrupted.
 func (c *Conn) fill(b []byte) error {
 	for {
 		n, err := io.ReadFull(c.in, b)
@@ -367,8 +365,8 @@ func (c *Conn) fill(b []byte) error {
 	}
 }
 
-// readUpTo reads one message of limited length. Memory grows with what has come, not
-// with what the length promises.
+// readUpTo reads one message of at most limit bytes. The buffer grows with the data received, rather than with the declared
+// length.
 func (c *Conn) readUpTo(limit int) (byte, []byte, error) {
 	c.reading.Lock()
 	defer c.reading.Unlock()
@@ -401,7 +399,7 @@ func (c *Conn) readUpTo(limit int) (byte, []byte, error) {
 	return kind, c.message, nil
 }
 
-// discard reads the rest of a message that there is no memory for.
+// discard skips the rest of a message that does not fit into memory.
 func (c *Conn) discard(n int) error {
 	for c.message = make([]byte, 1<<16); n > 0; n -= len(c.message) {
 		if err := c.fill(c.message[:min(n, len(c.message))]); err != nil {

@@ -15,12 +15,12 @@ import (
 type copyIn struct {
 	conn *Conn
 	done bool
-	both bool // it is a link
+	both bool // part of a CopyBoth link
 }
 
 var errInterrupted = errors.New("pgwire: nobody needs more of the COPY")
 
-// Interrupt ends the wait for the client's next message. What the client sends all the same is passed over later.
+// Interrupt ends the wait for the client's next message. Data that the client still sends is skipped later.
 func (s *copyIn) Interrupt(now bool) {
 	deadline := time.Time{}
 	if now {
@@ -53,7 +53,7 @@ func (c *Conn) copyHead(columns int, binary bool) {
 	c.end()
 }
 
-// Next returns the next piece of data, which lives until the next call.
+// Next returns the next chunk of data, which is valid until the next call.
 func (s *copyIn) Next() ([]byte, error) {
 	if s.done {
 		return nil, io.EOF
@@ -70,7 +70,7 @@ func (s *copyIn) Next() ([]byte, error) {
 			return nil, s.conn.refused
 		}
 		if err != nil || kind == 'X' && s.both {
-			if ended := s.conn.session.Ended(); ended != nil { // not by the client
+			if ended := s.conn.session.Ended(); ended != nil { // terminated by the server
 				return nil, ended
 			}
 			if s.both {
@@ -103,7 +103,7 @@ func (c *Conn) CopyOut(columns int, binary bool) error {
 	return c.err
 }
 
-// CopyData sends one piece of it.
+// CopyData sends a chunk of COPY data.
 func (c *Conn) CopyData(data []byte) error {
 	if !c.copyBinary {
 		var err error
@@ -128,7 +128,7 @@ func (c *Conn) CopyData(data []byte) error {
 	return c.err
 }
 
-// CopyDone ends it.
+// CopyDone ends a COPY to the client.
 func (c *Conn) CopyDone() error {
 	c.empty('c')
 	return c.err

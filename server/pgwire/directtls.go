@@ -9,7 +9,7 @@ import (
 	"slices"
 )
 
-// alpnProtocol tells a direct TLS connection (sslnegotiation=direct) from HTTPS on the same port.
+// alpnProtocol distinguishes a direct TLS connection (sslnegotiation=direct) from HTTPS on the same port.
 const alpnProtocol = "postgresql"
 
 // redirected is a connection with another reader and writer.

@@ -13,11 +13,11 @@ import (
 type Mover interface {
 	// Move opens a session on the leader from the state of the connection's own.
 	Move(user, database string, options map[string]string, state []byte, sent Sent) (*Far, error)
-	// Resumed returns what Move was told, if the session has come from another node, and otherwise nil.
+	// Resumed returns the Sent that was passed to Move if the session came from another node, and otherwise nil.
 	Resumed() *Sent
 }
 
-// Sent is what the client has got of a statement's answer. The repetition leaves that out.
+// Sent is the part of a statement's response that the client has received. The repeated statement omits it.
 type Sent struct {
 	Description bool
 	Notices     int

@@ -6,10 +6,10 @@ import (
 	"datapunk/server/pgwire/client"
 )
 
-// link is a COPY in both directions (client.Link).
+// link implements client.Link with the CopyBoth subprotocol.
 type link struct{ copyIn }
 
-// CopyBoth begins one (client.Linker).
+// CopyBoth implements client.Linker.
 func (c *Conn) CopyBoth() (client.Link, error) {
 	c.begin('W')
 	c.copyHead(0, false)

@@ -6,15 +6,15 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// switches are the one-letter options of the postgres program that a client may give too (manual, 20.16), and the
-// settings that they stand for. Those that take a value end with =.
+// switches maps the one-letter options of the postgres program, which a client may send too (PostgreSQL manual, 20.16), to
+// their settings. Those that take a value end with =.
 var switches = map[byte]string{
 	'B': "shared_buffers=", 'e': "DateStyle=ISO, European", 'F': "fsync=off", 'h': "listen_addresses=", 'i': "listen_addresses=*", 'k': "unix_socket_directories=",
 	'l': "ssl=on", 'N': "max_connections=", 'O': "allow_system_table_mods=on", 'p': "port=", 'P': "ignore_system_indexes=on", 's': "log_statement_stats=on",
 	'S': "work_mem=", 'W': "post_auth_delay=",
 }
 
-// plans are the letters that -f takes, and what each forbids; stats those of -t.
+// plans maps the arguments of -f to the settings that they turn off, and stats those of -t to the settings that they turn on.
 var (
 	plans = map[string]string{"s": "enable_seqscan", "i": "enable_indexscan", "o": "enable_indexonlyscan", "b": "enable_bitmapscan", "t": "enable_tidscan",
 		"n": "enable_nestloop", "m": "enable_mergejoin", "h": "enable_hashjoin"}
@@ -54,7 +54,7 @@ func commandLine(text string, options map[string]string) error {
 			options[plans[value[:1]]] = "off"
 		case letter == 't' && takes() && statsOf(value) != "":
 			options[statsOf(value)] = "on"
-		case letter == 'd' && takes(): // how much is logged for debugging
+		case letter == 'd' && takes(): // the debug level
 		case strings.HasSuffix(setting, "=") && takes():
 			options[strings.TrimSuffix(setting, "=")] = value
 		case setting != "" && !strings.HasSuffix(setting, "="):

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// reader takes a message apart; every method says whether there was enough left.
+// reader decodes a message. Each method reports whether enough bytes were left.
 type reader struct{ b []byte }
 
 func (r *reader) byte() (byte, bool) {
@@ -42,7 +42,7 @@ func (r *reader) formats() ([]int16, bool) {
 	if !ok || len(r.b) < 2*n {
 		return nil, false
 	}
-	if n == 1 && r.b[0]|r.b[1] == 0 { // all in text format, which no codes mean too
+	if n == 1 && r.b[0]|r.b[1] == 0 { // all in text format, the same as no codes
 		r.b = r.b[2:]
 		return nil, true
 	}

@@ -125,7 +125,7 @@ func (c *Conn) Empty() error {
 	return c.err
 }
 
-// Notice sends a NoticeResponse, at once as PostgreSQL does: a statement may tell what it does for hours.
+// Notice sends a NoticeResponse. As in PostgreSQL it is flushed at once, since a statement may report progress for hours.
 func (c *Conn) Notice(e *pgerr.Error) {
 	if c.answer.sent.Notices++; c.answer.sent.Notices <= c.answer.skip.Notices {
 		return
@@ -134,7 +134,7 @@ func (c *Conn) Notice(e *pgerr.Error) {
 	c.flush()
 }
 
-// Parameter notes a setting's new value. The client is told with the next ReadyForQuery, unless it is the old one again by then.
+// Parameter records a setting's new value. It is reported before the next ReadyForQuery, unless it has reverted by then.
 func (c *Conn) Parameter(name, value string) {
 	if at := slices.IndexFunc(c.changed, func(p [2]string) bool { return p[0] == name }); at >= 0 {
 		c.changed[at][1] = value
@@ -164,7 +164,7 @@ func (c *Conn) fail(err error) {
 	}
 	if e.Severity == "FATAL" && c.session != nil {
 		c.dismissed = true
-		if c.session.Ended() != nil { // the time for last words counts from now: the statement may have taken long to stop
+		if c.session.Ended() != nil { // restart the deadline, since the statement may have been slow to stop
 			c.net.SetWriteDeadline(time.Now().Add(lastWords))
 		}
 	}
@@ -213,10 +213,10 @@ func (c *Conn) report(kind byte, e *pgerr.Error) {
 	c.end()
 }
 
-// ready ends an exchange.
+// ready sends ReadyForQuery.
 func (c *Conn) ready() {
 	if c.dismissed || c.session.Ended() != nil {
-		return // Serve has the last words
+		return // Serve sends the final error
 	}
 	if c.midway = false; c.serving { // the greeting of a moved session does not reach its client
 		c.notify()

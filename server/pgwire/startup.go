@@ -11,7 +11,7 @@ import (
 	"datapunk/server/pgwire/client"
 )
 
-// other gives the backend a connection that does not speak this protocol, and tells whether it was one.
+// other passes a connection that uses another protocol to the backend, and reports whether it did.
 func (c *Conn) other() bool {
 	head, _ := c.in.Peek(4)
 	if strings.HasPrefix(string(head), "\x16\x03") { // a TLS handshake without an SSLRequest is HTTPS
