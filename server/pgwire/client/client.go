@@ -1,6 +1,5 @@
-// Package client is the letter between a session and the connection it serves:
-// plain data, and the interface by which results go out. It exists so that neither
-// server/session nor server/pgwire imports the other.
+// Package client defines the types that a session and its connection exchange, and the interface through which the session
+// sends results. It lets server/session and server/pgwire work together without importing each other.
 package client
 
 import (
@@ -18,25 +17,23 @@ type Column struct {
 	Number int16
 	Type   *types.Type
 	Mod    int32
-	Binary bool // it goes out so in the simple protocol, as all columns of a BINARY cursor do
+	Binary bool // sent in binary even in the simple protocol, as for a BINARY cursor
 }
 
-// Notification is what NOTIFY of a session tells those that listen.
+// Notification is a message that NOTIFY sends to the listening sessions.
 type Notification struct {
-	PID              int32 // of the session
+	PID              int32 // of the sender
 	Channel, Payload string
 }
 
-// Results takes what a statement gives, in order: Columns and Batches of a query,
-// then Complete; or one of the others.
+// Results receives the output of statements. A query calls Columns, then Batch for its rows, and then Complete.
 type Results interface {
 	Columns(cols []Column) error
 	Batch(b *vector.Batch) error
 	Complete(tag string) error
 	Empty() error
 	Notice(*pgerr.Error)
-	// CopyIn asks the client for the data of a COPY with so many columns; Next of
-	// what it returns gives them until io.EOF.
+	// CopyIn asks the client for the data of a COPY with the given number of columns.
 	CopyIn(columns int, binary bool) (CopySource, error)
 	// CopyOut begins a COPY to the client; CopyData and CopyDone follow.
 	CopyOut(columns int, binary bool) error
@@ -46,31 +43,32 @@ type Results interface {
 	Parameter(name, value string)
 }
 
-// CopySource is the data of a COPY in pieces of any size; io.EOF ends it.
+// CopySource provides the data of a COPY in chunks of any size, until it returns io.EOF.
 type CopySource interface {
 	Next() ([]byte, error)
-	// Interrupt ends a Next that waits for the client, after which there is no other. Interrupt(false) follows when
-	// it has returned.
+	// Interrupt(true) unblocks a Next that is waiting for the client, after which Next is not called again. Interrupt(false)
+	// follows once it has returned.
 	Interrupt(now bool)
 }
 
-// Linker is Results that can exchange data with the client both ways at once, as replication does.
+// Linker is implemented by Results that can exchange data with the client in both directions at once, as replication needs.
 type Linker interface {
-	// CopyBoth begins that. CopyDone of Results ends it.
+	// CopyBoth starts the exchange. Results.CopyDone ends it.
 	CopyBoth() (Link, error)
 }
 
-// Link is such an exchange. One goroutine may take the client's data while another sends.
+// Link is a bidirectional COPY. One goroutine may receive while another sends.
 type Link interface {
 	CopySource
-	// Send sends one piece, which is given in two parts. It may wait in a buffer until Flush.
+	// Send sends head and rest as one message. It may stay in a buffer until Flush.
 	Send(head, rest []byte) error
 	Flush() error
-	// Break makes all sending fail, also one that waits for the client. Any goroutine may call it.
+	// Break makes all sends fail, including one that is blocked. Any goroutine may call it.
 	Break()
 }
 
-// ErrLeft is what a Link says when the client has gone, with a word or without. That is how replication usually ends.
+// ErrLeft is returned by a Link when the client has disconnected, with or without a Terminate message. Replication usually ends
+// that way.
 var ErrLeft = errors.New("the client has left")
 
 // Replication is the option by which a client asks for a replication connection.

@@ -11,7 +11,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Local is Results for statements that the node runs by itself. It drops what it has no field for.
+// Local implements Results for statements that the node runs itself. It discards output for which no field is set.
 type Local struct {
 	OnBatch  func(*vector.Batch) error
 	OnNotice func(*pgerr.Error)
@@ -25,8 +25,8 @@ type Local struct {
 // pipeBytes is how many bytes of a COPY are handed over at once.
 const pipeBytes = 256 << 10
 
-// Pipe runs produce beside consume, whose COPY FROM STDIN reads what the other writes. An error of produce fails that COPY.
-// Once consume returns, the writing fails, and Pipe waits for produce.
+// Pipe runs produce concurrently with consume, whose COPY FROM STDIN reads what produce writes. An error from produce fails
+// that COPY. Once consume returns, further writes fail, and Pipe waits for produce to return.
 func (l *Local) Pipe(produce func(io.Writer) error, consume func() error) error {
 	rows, to := io.Pipe()
 	var beside sync.WaitGroup
