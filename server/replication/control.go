@@ -13,7 +13,7 @@ import (
 const (
 	walFileBytes                   = 16 << 20
 	controlVersion, catalogVersion = 1300, 202209061
-	// timeline stays the same, since positions go on when another node leads.
+	// timeline is constant, since positions continue when the leader changes.
 	timeline = 1
 )
 
@@ -23,7 +23,7 @@ func walFile(at kv.Position) string {
 	return fmt.Sprintf("%08X%08X%08X", timeline, uint32(file>>8), file&0xff)
 }
 
-// control returns the row of one of these functions. All that is durable counts as behind a checkpoint, and the next OID is null.
+// control returns the row of a pg_control_* function. It reports everything durable as checkpointed, and the next OID as null.
 func (b *Backend) control(ctx context.Context, function string, durable kv.Position) ([][]any, error) {
 	switch function {
 	case "pg_control_init":
@@ -36,7 +36,7 @@ func (b *Backend) control(ctx context.Context, function string, durable kv.Posit
 		return oneRow(int64(0), 0, int64(0), int64(0), false), nil
 	case "pg_control_checkpoint":
 		next := uint64(b.node.DB.NextXID())
-		oldest := int64(uint32(next)) // no transaction's number has to be frozen
+		oldest := int64(uint32(next)) // transaction IDs never need freezing
 		return oneRow(int64(durable), int64(durable), walFile(durable), timeline, timeline, true, fmt.Sprintf("%d:%d", next>>32, uint32(next)), nil,
 			1, 0, oldest, 1, 0, 1, 1, 0, 0, int64(b.node.Now())), nil
 	}

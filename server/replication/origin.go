@@ -20,7 +20,7 @@ import (
 
 // sessionOrigin is the session's origin, and the remote commit that its transaction applies.
 type sessionOrigin struct {
-	origin *desc.Origin // nil: the commits are the node's own
+	origin *desc.Origin // nil for local commits
 	end    kv.Position  // 0: it is not known
 	time   int64
 }
@@ -122,7 +122,7 @@ func (b *Backend) createOrigin(ctx context.Context, name string) (types.OID, err
 	}
 	w, err := b.env.CatalogWriter()
 	if err == nil {
-		err = w.Lock(ctx, desc.ID{Class: desc.ClassOrigin}) // no origin has that number, so it stands for all
+		err = w.Lock(ctx, desc.ID{Class: desc.ClassOrigin}) // no origin has OID 0, so this lock covers all of them
 	}
 	if err != nil {
 		return 0, err

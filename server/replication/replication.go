@@ -27,7 +27,7 @@ import (
 	"datapunk/types/datetime"
 )
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	// Backend is the session's published status.
@@ -156,7 +156,7 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 	case "pg_get_replication_slots":
 		return b.slotRows(), nil
 	case "pg_stat_get_replication_slot":
-		found, _ := b.node.Slots.Find(args.text(0)) // one that is not there has counted nothing
+		found, _ := b.node.Slots.Find(args.text(0)) // a missing slot has zero counts
 		t := found.Totals
 		return oneRow(args[0], 0, 0, 0, 0, 0, 0, t.Transactions, t.Bytes, nullIfZero(t.Reset)), nil
 	case "pg_stat_reset_replication_slot":
@@ -206,7 +206,7 @@ func (b *Backend) identityIndex(table types.OID) ([][]any, error) {
 	return oneRow(nil), nil
 }
 
-// resetSlots discards what was counted for the slot of a name, or for all (nil).
+// resetSlots resets the statistics of the named slot, or of all slots if name is nil.
 func (b *Backend) resetSlots(name any) error {
 	list := b.node.Slots.List()
 	if name != nil {

@@ -161,7 +161,7 @@ func (b *Backend) acquireSlot(ctx context.Context, name string) (slot.Slot, erro
 	return x, err
 }
 
-// streamEnd creates all commits so far readable, and returns where they end.
+// streamEnd makes all commits so far readable, and returns the position of their end.
 func (b *Backend) streamEnd() (kv.Position, error) {
 	stream := b.node.DB.Stream()
 	written, durable := stream.Ends()
@@ -205,7 +205,7 @@ func (b *Backend) decoder(ctx context.Context, x slot.Slot, options []decode.Opt
 
 var errEnoughChanges = errors.New("session: as many changes as were asked for")
 
-// changeBytes is about what a row of changes takes in memory beside its data.
+// changeBytes is the approximate memory of a result row, apart from its data.
 const changeBytes = 128
 
 // slotChanges implements pg_logical_slot_get_changes and its variants. The slot advances only if all rows fit in memory.

@@ -24,7 +24,7 @@ func (b *Backend) subscribe(ctx context.Context, w catalog.Writer, change logica
 			return err
 		}
 	}
-	// The slot comes before this transaction writes: a publisher on this very node waits for all that have written.
+	// Create the slot before this transaction writes, since a publisher on this same node would wait for all writers.
 	p, err := subscriber.Connect(ctx, w.Snapshot(), r.Subscription)
 	if err != nil {
 		return err
@@ -43,14 +43,14 @@ func (b *Backend) subscribe(ctx context.Context, w catalog.Writer, change logica
 		err = b.setTables(ctx, w, w.Snapshot().Find(r.Subscription.Lookup()).ID().OID, tables, r.Copy)
 	}
 	if r.CreateSlot && err != nil {
-		_ = p.DropSlot(ctx, *r.Subscription.Slot) // err says more than its own would
+		_ = p.DropSlot(ctx, *r.Subscription.Slot) // err is the more useful error
 	} else if r.CreateSlot {
 		b.env.Notice(&pgerr.Error{Severity: "NOTICE", Code: pgerr.SuccessfulCompletion, Message: "created replication slot \"" + *r.Subscription.Slot + "\" on publisher"})
 	}
 	return err
 }
 
-// publishedTables returns the tables here that have the names of those of a subscription's publications.
+// publishedTables returns the local tables that have the names of the subscription's published tables.
 func (b *Backend) publishedTables(ctx context.Context, c catalog.Snapshot, p *subscriber.Publisher, refresh *logical.Refresh) (tables []types.OID, err error) {
 	missing, err := p.Missing(ctx, refresh.Named)
 	if err != nil {
