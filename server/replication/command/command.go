@@ -17,7 +17,7 @@ import (
 	"datapunk/sql/stmtenv"
 )
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	Settings     *guc.Values
@@ -87,7 +87,8 @@ func slotWithSnapshot(ctx context.Context, env *Env, c *sender.Command) error {
 	return env.Replication.Reply([]string{"slot_name", "consistent_point", "snapshot_name", "output_plugin"}, c.Slot, at.String(), snapshot, c.Plugin)
 }
 
-// senderTimeout gives wal_sender_timeout to any goroutine: the session's own, or else the node's of the moment.
+// senderTimeout returns a function that any goroutine may call for wal_sender_timeout: the session's own value, or else the
+// node's current one.
 func senderTimeout(env *Env) func() time.Duration {
 	in := func(from setting.Source) time.Duration {
 		return time.Duration(setting.WALSenderTimeout.In(from)) * time.Millisecond
