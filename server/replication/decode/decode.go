@@ -1,8 +1,8 @@
-// Package decode reads the stream for one database, and tells an output plugin which rows each transaction changed:
-// PostgreSQL's logical decoding.
+// Package decode implements logical decoding. It reads the change stream for one database, and passes each transaction's row
+// changes to an output plugin.
 //
-// The stream has whole transactions in the order of their commits, so nothing is reordered or kept here. Descriptors are
-// written to the stream like rows, so the decoder follows the catalog as it goes, also within a transaction.
+// The stream has whole transactions in commit order, so no reorder buffer is needed. Descriptors appear in the stream like
+// rows, so the decoder tracks the catalog as it reads, even within a transaction.
 package decode
 
 import (
@@ -16,39 +16,39 @@ import (
 	"datapunk/types"
 )
 
-// pulseSteps is after how many steps a decoder looks up from its work.
+// pulseSteps is the number of steps between calls of Decoder.Pulse.
 const pulseSteps = 1024
 
-// Decoder is one reader's place in the stream.
+// Decoder decodes the stream for one consumer, and tracks its position.
 type Decoder struct {
-	// From is where the reader begins. Earlier commits only move the catalog.
+	// From is where output begins. Earlier commits only update the catalog.
 	From kv.Position
 	// WholeRows reports all that is logged of an old row, unless the replica identity is the primary key. It includes incremental views.
 	WholeRows bool
 	// WholeDeletes reports all that is logged of a deleted row, whatever the replica identity is. A large value that is not logged is nil.
 	WholeDeletes bool
-	// Pulse, if not nil, is called now and then, also while nothing is put out.
+	// Pulse, if not nil, is called periodically, even while there is no output.
 	Pulse func() error
-	// Done, if not nil, is called after each transaction that the Output heard of. Its error ends Run.
+	// Done, if not nil, is called after each transaction that was passed to the Output. Its error ends Run.
 	Done func(*Transaction) error
 
 	stream kv.Stream
 	past   *store.Past
 	out    Output
 	at     kv.Position
-	tables map[kv.StorageID]*Table // nil for what is no table of the database
+	tables map[kv.StorageID]*Table // nil for a storage that is not a table of the database
 	steps  kv.StepReader
 	count  int // of steps
 
 	txn     Transaction
-	begun   bool // the Output has heard of txn
+	begun   bool // Output.Begin was called for txn
 	change  Change
 	storage kv.StorageID // of the last write
 	written []byte       // its value
 	values  largeValues
 }
 
-// New makes a decoder at a position that somebody holds.
+// New returns a decoder at a position, from which the caller must retain the stream.
 func New(ctx context.Context, stream kv.Stream, catalogs *store.Store, database types.OID, at kv.Position, out Output) (*Decoder, error) {
 	past, err := catalogs.Past(ctx, database, at)
 	if err != nil {
@@ -57,7 +57,7 @@ func New(ctx context.Context, stream kv.Stream, catalogs *store.Store, database 
 	return &Decoder{stream: stream, past: past, out: out, at: at, tables: map[kv.StorageID]*Table{}}, nil
 }
 
-// Position is the place before which all commits are decoded.
+// Position returns the position before which all commits have been decoded.
 func (d *Decoder) Position() kv.Position { return d.at }
 
 // Run decodes the commits up to a position, which must be durable. After an error of Done the decoder may go on; after any
@@ -116,7 +116,7 @@ func (d *Decoder) each(ctx context.Context, e *kv.Entry, fn func(*kv.Step) error
 	}
 }
 
-// origin looks for the note that comes last, but of which an Output has to know first.
+// origin extracts a transaction's origin. Its note comes last, but the Output needs it first.
 func (d *Decoder) origin(step *kv.Step) (err error) {
 	if kind, body := note.Split(step.Value); step.Kind == kv.StepNote && kind == note.Relayed {
 		d.txn.Origin, err = note.ReadOrigin(body)
@@ -148,7 +148,7 @@ func (d *Decoder) step(step *kv.Step) error {
 	return nil
 }
 
-// descriptor follows a change of the catalog.
+// descriptor applies a change to the catalog.
 func (d *Decoder) descriptor(step *kv.Step, wanted bool) error {
 	own, err := d.past.Apply(step)
 	if now := d.past.Snapshot(); now != d.txn.Catalog {
@@ -161,7 +161,7 @@ func (d *Decoder) descriptor(step *kv.Step, wanted bool) error {
 	return d.begin()
 }
 
-// table is the one that the last write went to, or nil.
+// table returns the table of the last write, or nil.
 func (d *Decoder) table() (t *Table, err error) {
 	t, known := d.tables[d.storage]
 	if known {

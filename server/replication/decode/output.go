@@ -14,9 +14,9 @@ import (
 	"datapunk/types/vector"
 )
 
-// Output is an output plugin at work: it hears of each transaction of a database, and tells a Sink what it makes of it.
+// Output is a running output plugin. It receives each transaction of a database, and writes messages to a Sink.
 type Output interface {
-	// Binary tells that its messages are no text.
+	// Binary reports whether its messages are binary rather than text.
 	Binary() bool
 	Begin(*Transaction) error
 	Change(*Transaction, *Change) error
@@ -29,23 +29,23 @@ type Output interface {
 // Plugin starts an Output with the options that the reader gave.
 type Plugin func(Session, []Option, Sink) (Output, error)
 
-// Option is one of a plugin's.
+// Option is an option of an output plugin.
 type Option struct {
 	Name  string
 	Value *string // nil if the name stood alone
 }
 
-// Sink takes the messages of an Output. It may not keep data.
+// Sink receives the messages of an Output. It must not retain data.
 type Sink func(at kv.Position, x kv.XID, data []byte) error
 
-// Session is what an Output asks of the session that reads.
+// Session is the interface through which an Output uses the decoding session.
 type Session interface {
 	Format() *format.Context
 	Encoding() *charset.Set
 	Debug(format string, args ...any)
-	// Latest is the catalog of now.
+	// Latest returns the current catalog.
 	Latest() (catalog.Snapshot, error)
-	// TypeName is a type of a catalog as format_type shows it.
+	// TypeName returns a type's name in a catalog, as format_type does.
 	TypeName(catalog.Snapshot, *types.Type) string
 	// Condition compiles a stored condition on the rows of a table.
 	Condition(_ catalog.Snapshot, _ *desc.Relation, stored string) (func(Row) (bool, error), error)
@@ -57,10 +57,10 @@ type Transaction struct {
 	Start, Commit, End kv.Position
 	Time               time.Time
 	Timestamp          kv.Timestamp
-	Origin             *note.Origin     // nil unless it repeats a commit of another server
-	Before             catalog.Snapshot // as the transaction has found it
+	Origin             *note.Origin     // nil unless it applies a commit of another server
+	Before             catalog.Snapshot // the catalog before the transaction
 
-	// These two go on with the steps.
+	// At and Catalog advance with each step.
 	At      kv.Position
 	Catalog catalog.Snapshot
 }
@@ -68,14 +68,14 @@ type Transaction struct {
 // Row has a vector of one value for each column of a table. That of a dropped column is null.
 type Row []*vector.Vector
 
-// Change is what happened to one row. Its rows are good until the next change.
+// Change is a change to one row. Its rows are valid until the next change.
 type Change struct {
 	Kind  note.Kind // Inserted, Updated or Deleted
 	Table *Table
-	// Old has the columns of the table's replica identity, and nulls for the others. An update that leaves them as they
-	// were has none, unless the identity is FULL.
+	// Old has the replica identity columns, and nulls for the others. It is nil for an update that leaves them unchanged,
+	// unless the identity is FULL.
 	Old, New Row
 }
 
-// Micros is a time as PostgreSQL counts it: in µs since 2000.
+// Micros converts a time to PostgreSQL's representation, µs since 2000.
 func Micros(t time.Time) int64 { return int64(datetime.TimestampOf(t)) }

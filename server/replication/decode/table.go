@@ -60,7 +60,7 @@ func (t *Table) read(into Row, stored []byte, columns []int16) (Row, error) {
 	return into, t.opened.Decode(t.values, stored, columns, t.picked, 0)
 }
 
-// change makes c of a row's bytes before and after.
+// change fills c from a row's stored bytes before and after the change.
 func (t *Table) change(c *Change, kind note.Kind, before, after []byte) (err error) {
 	*c = Change{Kind: kind, Table: t}
 	if kind != note.Deleted {
@@ -84,7 +84,7 @@ func (t *Table) change(c *Change, kind note.Kind, before, after []byte) (err err
 	return nil
 }
 
-// wholeDelete makes c of a deleted row's bytes, without the large values that the stream lacks.
+// wholeDelete fills c from a deleted row's bytes, without the large values that the stream lacks.
 func (t *Table) wholeDelete(c *Change, before []byte) (err error) {
 	var missing []int16
 	for n, p := range t.opened.Pointers(before) {
