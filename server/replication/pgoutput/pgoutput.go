@@ -1,7 +1,7 @@
-// Package pgoutput is PostgreSQL's protocol of logical replication: the output plugin that writes it for a list of
-// publications, and the reader of its messages, which subscriptions use.
+// Package pgoutput implements PostgreSQL's logical replication protocol: the output plugin that encodes the changes of a list
+// of publications.
 //
-// A transaction always comes whole, after its commit. The protocol allows that also where a reader asks for streaming.
+// A transaction is always sent whole, after its commit. The protocol allows that even if the subscriber asks for streaming.
 package pgoutput
 
 import (
@@ -26,7 +26,7 @@ import (
 
 const (
 	newestVersion = 4
-	// firstUnknownType is the OID from which on a reader is told what a type is called.
+	// firstUnknownType is the first OID for which a Type message tells the subscriber the type's name.
 	firstUnknownType = 10000
 )
 
@@ -39,20 +39,20 @@ type output struct {
 
 	announced bool // Begin is written
 	buffer    []byte
-	failure   error // of appending to it
+	failure   error // an encoding error while appending to buffer
 
-	catalog   catalog.Snapshot // for which routes hold
+	catalog   catalog.Snapshot // the catalog for which routes is valid
 	routes    map[types.OID]*route
 	described map[types.OID]description
 }
 
-// description is the last Relation message of a table, and what it was made of.
+// description is the last Relation message of a table, and the descriptor from which it was built.
 type description struct {
 	of      *desc.Relation
 	message []byte
 }
 
-// Start is the decode.Plugin.
+// Start implements decode.Plugin.
 func Start(session decode.Session, options []decode.Option, sink decode.Sink) (decode.Output, error) {
 	o := &output{session: session, sink: sink, routes: map[types.OID]*route{}, described: map[types.OID]description{}}
 	var version uint64
@@ -116,7 +116,7 @@ func (o *output) count(columns int) {
 	o.buffer = binary.BigEndian.AppendUint16(o.buffer, uint16(columns))
 }
 
-// encode puts the buffer from an offset on into the reader's encoding.
+// encode converts the buffer, from an offset on, to the client encoding.
 func (o *output) encode(from int) {
 	if encoding := o.session.Encoding(); !encoding.Plain() && o.failure == nil {
 		var text []byte
@@ -138,7 +138,7 @@ func (o *output) send(t *decode.Transaction, at kv.Position) error {
 	return o.sink(at, t.XID, o.buffer)
 }
 
-// Begin waits for the first change that is published: a reader hears nothing of other transactions.
+// Begin defers its message until the first published change, so that other transactions are skipped entirely.
 func (o *output) Begin(*decode.Transaction) error {
 	o.announced = false
 	return nil
@@ -232,8 +232,8 @@ func (o *output) row(marker byte, r *route, row decode.Row) {
 	}
 }
 
-// introduce sends what has to come before a change of a table: Begin, and what the table is like unless the reader knows.
-// Any change of the table counts: readers take the message as a sign to ask the catalog for defaults and NOT NULL.
+// introduce sends the messages that must precede a table's change: Begin, and Relation unless the subscriber has the current
+// one. Any change to the table's definition resends it, since subscribers then query the catalog for defaults and NOT NULL.
 func (o *output) introduce(t *decode.Transaction, r *route) error {
 	if err := o.announce(t); err != nil || r.introduced {
 		return err

@@ -12,13 +12,14 @@ import (
 	"datapunk/server/replication/logicalrep"
 )
 
-// route is what the reader's publications make of the changes of one table.
+// route describes how the subscribed publications publish the changes of one table.
 type route struct {
-	as      *desc.Relation // the table itself, or the partitioned one that stands for it
+	as      *desc.Relation // the table itself, or the partitioned ancestor as which it is published
 	actions desc.Privilege
-	columns []int16 // of as, that are sent
-	places  []int   // for each column of as, where a row of the table has it; -1 for a dropped one
-	// filters are, by action, conditions of which a row has to meet one. An action without any takes all rows.
+	columns []int16 // the published columns of as
+	places  []int   // for each column of as, its index in the table's rows; -1 if dropped
+	// filters has the row filters of each action, of which a row must satisfy at least one. An action without filters publishes
+	// all rows.
 	filters    map[desc.Privilege][]func(decode.Row) (bool, error)
 	introduced bool
 	old, new   decode.Row
@@ -26,7 +27,7 @@ type route struct {
 
 const allActions = desc.Insert | desc.Update | desc.Delete | desc.Truncate
 
-// route finds that of a table.
+// route returns the route of a table.
 func (o *output) route(c catalog.Snapshot, table *desc.Relation) (*route, error) {
 	if c != o.catalog {
 		o.catalog = c
@@ -67,8 +68,8 @@ func (o *output) route(c catalog.Snapshot, table *desc.Relation) (*route, error)
 	return r, nil
 }
 
-// madeLater checks that a publication which was not there at a change is there now. It has nothing of that change then. To
-// fail instead would stop the slot for good.
+// madeLater checks that a publication which did not exist at the time of a change exists now. It then publishes nothing of that
+// change. Failing instead would block the slot permanently.
 func (o *output) madeLater(name string) error {
 	now, err := o.session.Latest()
 	if err == nil && system.PublicationNamed(now, name) == nil {
@@ -129,7 +130,7 @@ func (r *route) filter(s decode.Session, c catalog.Snapshot, publications []*des
 	return nil
 }
 
-// arrange gives a row of the table the columns of r.as, in the memory of another.
+// arrange reorders a row of the table to the columns of r.as, reusing memory.
 func (r *route) arrange(memory *decode.Row, row decode.Row) decode.Row {
 	if row == nil {
 		return nil
@@ -145,7 +146,7 @@ func (r *route) arrange(memory *decode.Row, row decode.Row) decode.Row {
 	return *memory
 }
 
-// passes tells whether a row is published for an action.
+// passes reports whether a row is published for an action.
 func (r *route) passes(action desc.Privilege, row decode.Row) (bool, error) {
 	for _, holds := range r.filters[action] {
 		if yes, err := holds(row); yes || err != nil {
@@ -155,8 +156,8 @@ func (r *route) passes(action desc.Privilege, row decode.Row) (bool, error) {
 	return len(r.filters[action]) == 0, nil
 }
 
-// publish tells as which kind of message a change is sent, 0 if not at all, and with which rows. An update that moves a row
-// into what is published is an insertion, and one that moves it out a deletion.
+// publish returns the kind of message and the rows to send for a change. kind is 0 if it is not published. An update that moves
+// a row into the row filter becomes an insert, and one that moves it out becomes a delete.
 func (r *route) publish(c *decode.Change) (kind byte, old, new decode.Row, err error) {
 	action := desc.Update
 	switch c.Kind {
