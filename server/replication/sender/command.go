@@ -11,7 +11,7 @@ import (
 	"datapunk/server/replication/decode"
 )
 
-// Command is one of those that a replication connection takes beside SQL.
+// Command is a parsed command of the replication protocol.
 type Command struct {
 	Name string // its first word, which is its tag too
 	Slot string
@@ -38,10 +38,10 @@ const (
 	Start    = "START_REPLICATION"
 )
 
-// token finds the next one: a position, a word, a quoted name, a text or any other character.
+// token matches the next token: an LSN, a word, a quoted name, a string or any other character.
 var token = regexp.MustCompile(`^\s*([0-9A-Fa-f]{1,8}/[0-9A-Fa-f]{1,8}|[\pL\pN_$]+|"(?:[^"]|"")*"|'(?:[^']|'')*'|\S)`)
 
-// parser reads tokens. After the first that does not fit it is bad, and reads none.
+// parser reads tokens. After the first syntax error, bad is set and it reads no more.
 type parser struct {
 	rest string
 	bad  bool
@@ -65,7 +65,7 @@ func (p *parser) has(t string) bool { return p.peek() == t && p.next() == t }
 
 func (p *parser) expect(t string) { p.bad = !p.has(t) }
 
-// unquoted takes the quotes off a token, and tells whether it had them.
+// unquoted takes the quotes off a token, and reports whether it had them.
 func unquoted(t, quote string) (string, bool) {
 	if len(t) < 2 || t[:1] != quote {
 		return t, false
@@ -141,7 +141,7 @@ func (p *parser) create(c *Command) error {
 	p.expect("LOGICAL")
 	c.Plugin = p.name()
 	options := p.options()
-	for old := options == nil; old; { // the words of before PostgreSQL 15
+	for old := options == nil; old; { // the syntax before PostgreSQL 15
 		action, is := map[string]string{"EXPORT_SNAPSHOT": "export", "NOEXPORT_SNAPSHOT": "nothing", "USE_SNAPSHOT": "use"}[p.peek()]
 		if is {
 			p.next()

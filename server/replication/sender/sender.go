@@ -1,8 +1,8 @@
-// Package sender is the server's side of PostgreSQL's replication protocol: the commands of a replication connection, and
-// the sending of a slot's changes after START_REPLICATION.
+// Package sender is the equivalent of PostgreSQL's walsender. It parses the commands of a replication connection, and streams a
+// slot's changes after START_REPLICATION.
 //
-// A sender is three goroutines. The session's own decodes and writes, one reads what the client confirms, and one ends both
-// when the client is silent for too long. The first may be stuck in a write, which is why there is the third.
+// A sender has three goroutines. The session's goroutine decodes and writes, a second reads the client's confirmations, and a
+// third stops both if the client is silent for too long. The third is needed because the first may be blocked in a write.
 package sender
 
 import (
@@ -31,14 +31,15 @@ const (
 	kindFeedback  = 'h' // of a hot standby
 )
 
-// pulseEvery is how often a client is told how far the sender is, while that finds nothing to send.
+// pulseEvery is the interval of keepalives while the sender decodes without producing output.
 const pulseEvery = time.Second
 
-// Status is how far a sender and its client are, for pg_stat_replication.
+// Status is the progress of a sender and its client, for pg_stat_replication.
 type Status struct {
 	CaughtUp bool // it has reached the end of the stream once
 	Sent     kv.Position
-	// What the client has written, flushed and applied, and how long after the commit it said so. A lag of 0 is not known.
+	// Positions are what the client has written, flushed and applied. Lags are the times from a commit to each of those
+	// confirmations, or 0 if unknown.
 	Positions [3]kv.Position
 	Lags      [3]time.Duration
 	Replied   int64 // by the client's clock, in µs since 2000
@@ -49,24 +50,24 @@ type Sender struct {
 	Slots       *slot.Slots
 	Slot        string
 	Clock       clock.Clock
-	Timeout     func() time.Duration // that the client may be silent; 0: without end. Another goroutine asks for it.
-	Reconfigure func()               // lets the session take the settings of a reload, between two transactions
+	Timeout     func() time.Duration // how long the client may be silent; 0 means no limit. Another goroutine calls it.
+	Reconfigure func()               // applies a configuration reload, between transactions
 
 	link    client.Link
 	decoder *decode.Decoder
 	buffer  []byte
-	told    kv.Position // the end that the client last heard of
+	told    kv.Position // the last position reported to the client
 	spoke   time.Time
-	owed    atomic.Int32       // a keepalive: one of those below
+	owed    atomic.Int32       // the keepalive that is due: answer, question or 0
 	nudge   context.CancelFunc // ends the wait for commits; guarded by mu
 
 	mu      sync.Mutex
 	status  Status
 	heard   time.Time
-	pending []sent // commits that the client has not applied, some left out
+	pending []sent // a sample of the commits that the client has not applied
 }
 
-// What keepalive the client is owed.
+// The kinds of keepalive: a reply, or a request for a reply.
 const (
 	answer   = 1
 	question = 2
@@ -78,17 +79,17 @@ type sent struct {
 	at  time.Time
 }
 
-// mostPending is how many commits are remembered to tell the lag.
+// mostPending limits the commits that are remembered for measuring lag.
 const mostPending = 1024
 
-// Status tells how far it is.
+// Status returns the sender's progress.
 func (s *Sender) Status() Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.status
 }
 
-// Send is the decode.Sink.
+// Send implements decode.Sink.
 func (s *Sender) Send(at kv.Position, _ kv.XID, data []byte) error {
 	s.buffer = binary.BigEndian.AppendUint64(append(s.buffer[:0], KindData), uint64(at))
 	s.buffer = binary.BigEndian.AppendUint64(s.buffer, uint64(at))
@@ -96,7 +97,7 @@ func (s *Sender) Send(at kv.Position, _ kv.XID, data []byte) error {
 	return s.link.Send(s.buffer, data)
 }
 
-// Run sends until the client has enough (nil), or something fails.
+// Run streams changes until the client ends the stream, which returns nil, or an error occurs.
 func (s *Sender) Run(ctx context.Context, link client.Link, d *decode.Decoder) error {
 	s.link, s.decoder = link, d
 	d.Pulse, d.Done = s.pulse, s.committed
@@ -111,7 +112,7 @@ func (s *Sender) Run(ctx context.Context, link client.Link, d *decode.Decoder) e
 		defer link.Interrupt(false)
 		defer others.Wait()
 		defer link.Interrupt(true)
-		defer stop(nil) // after a fault too
+		defer stop(nil) // also after a panic
 		stop(s.stream(ctx))
 	}()
 	if err := context.Cause(ctx); err != io.EOF {
@@ -145,7 +146,7 @@ func (s *Sender) stream(ctx context.Context) error {
 	}
 }
 
-// keepalive tells the client how far all commits are sent, if it is owed that or due is true, and writes out what waits.
+// keepalive sends the sender's position if a keepalive was requested or due is set, and flushes the output.
 func (s *Sender) keepalive(due bool) error {
 	if owed := s.owed.Swap(0); owed != 0 || due {
 		s.told, s.spoke = s.decoder.Position(), s.Clock.Now()
@@ -161,7 +162,7 @@ func (s *Sender) keepalive(due bool) error {
 	return s.link.Flush()
 }
 
-// pulse keeps the client awake during much work.
+// pulse sends keepalives during long decoding, so that the client does not time out.
 func (s *Sender) pulse() error {
 	if s.owed.Load() == 0 && s.Clock.Now().Sub(s.spoke) < pulseEvery {
 		return nil
@@ -169,7 +170,7 @@ func (s *Sender) pulse() error {
 	return s.keepalive(true)
 }
 
-// committed notes a transaction that was put out.
+// committed records a transaction that was sent.
 func (s *Sender) committed(t *decode.Transaction) error {
 	s.Reconfigure()
 	s.Slots.Decoded(s.Slot, t.End-t.Start)
@@ -181,7 +182,7 @@ func (s *Sender) committed(t *decode.Transaction) error {
 	return nil
 }
 
-// owe has a keepalive sent soon.
+// owe schedules a keepalive.
 func (s *Sender) owe(kind int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -190,7 +191,7 @@ func (s *Sender) owe(kind int32) {
 	}
 }
 
-// listen takes the client's messages until it has enough (io.EOF).
+// listen reads the client's messages until it ends the stream (io.EOF).
 func (s *Sender) listen() error {
 	for {
 		m, err := s.link.Next()
@@ -208,7 +209,7 @@ func (s *Sender) listen() error {
 	}
 }
 
-// confirmed takes a status message: three positions, a time, and whether an answer is wanted.
+// confirmed processes a standby status update: three positions, a time, and whether a reply is requested.
 func (s *Sender) confirmed(m []byte) error {
 	now := s.Clock.Now()
 	s.mu.Lock()
@@ -254,7 +255,7 @@ func (s *Sender) watch(ctx context.Context, stop context.CancelCauseFunc) {
 		case <-tick:
 		}
 		s.mu.Lock()
-		if now := s.Timeout(); now != timeout { // the client has not been asked by that measure yet
+		if now := s.Timeout(); now != timeout { // the timeout has changed, so restart it
 			timeout, s.heard = now, s.Clock.Now()
 		}
 		silent := s.Clock.Now().Sub(s.heard)
