@@ -1,9 +1,10 @@
-// Package slot keeps the node's replication slots. A slot is a hold on the stream with a database and an output plugin.
+// Package slot manages the node's replication slots. A slot retains the change stream from a position, for one database and
+// output plugin.
 //
 // Invariants:
 //
-//	L1  One session at a time uses a slot. A temporary slot is its session's until that ends or fails.
-//	L2  A slot's position is the commit before which its reader wants nothing again.
+//	L1  Only one session uses a slot at a time. A temporary slot belongs to its session until that ends or fails.
+//	L2  A slot's consumer never needs the commits before the slot's position again.
 package slot
 
 import (
@@ -24,7 +25,7 @@ import (
 // holdPrefix sets the names of slots apart from those of other holds.
 const holdPrefix = kv.SlotHoldPrefix
 
-// Definition is what a slot is for. It is stored as the note of its hold.
+// Definition has a slot's parameters. It is stored as the note of the slot's hold.
 type Definition struct {
 	Plugin    string    `json:"plugin"`
 	Database  types.OID `json:"database"`
@@ -32,24 +33,24 @@ type Definition struct {
 	Failover  bool      `json:"failover,omitempty"` // as requested; every permanent slot survives a change of leader
 }
 
-// Slot is a slot as it is at one moment.
+// Slot is a snapshot of a slot's state.
 type Slot struct {
 	Definition
 	Name     string
 	Position kv.Position
 	Lost     bool               // the stream that it needs is gone
-	User     int32              // the session that has it, or 0
+	User     int32              // the PID of the session that has acquired it, or 0
 	Released datetime.Timestamp // when it was last released, or loaded
 	Totals   Totals
 }
 
-// Totals is what was decoded for a slot.
+// Totals has the decoding statistics of a slot.
 type Totals struct {
 	Transactions, Bytes int64
 	Reset               int64 // when, in µs since 2000; 0: never
 }
 
-// Slots are those of a node.
+// Slots manages the replication slots of a node.
 type Slots struct {
 	stream kv.Stream
 	most   int
@@ -57,15 +58,15 @@ type Slots struct {
 
 	mu    sync.Mutex
 	slots map[string]*Slot // without Position and Lost, which the stream knows
-	freed chan struct{}    // closed when a slot is given back
+	freed chan struct{}    // closed when a slot is released
 }
 
-// New makes the slots of a stream, of which there may be most. There are none before Load.
+// New returns a manager for at most most slots on a stream. It is empty until Load is called.
 func New(stream kv.Stream, most int, now func() datetime.Timestamp) *Slots {
 	return &Slots{stream: stream, most: most, now: now, slots: map[string]*Slot{}, freed: make(chan struct{})}
 }
 
-// Load finds the slots, after a start or when the node becomes a leader. Temporary ones have lost their sessions, and go.
+// Load loads the slots at startup, or when the node becomes the leader. It drops temporary slots, whose sessions are gone.
 func (s *Slots) Load() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,7 +88,7 @@ func (s *Slots) Load() error {
 	return nil
 }
 
-// Check is an error if there are more slots than there may be.
+// Check returns an error if there are more slots than max_replication_slots allows.
 func (s *Slots) Check() error {
 	if n := len(s.List()); n > s.most {
 		return fmt.Errorf("there are %d replication slots: increase max_replication_slots (currently %d)", n, s.most)
@@ -95,10 +96,10 @@ func (s *Slots) Check() error {
 	return nil
 }
 
-// Stream is what the slots hold.
+// Stream returns the stream that the slots retain.
 func (s *Slots) Stream() kv.Stream { return s.stream }
 
-// List gives the slots by name.
+// List returns the slots, ordered by name.
 func (s *Slots) List() (list []Slot) {
 	holds := s.stream.Holds()
 	s.mu.Lock()
@@ -113,7 +114,7 @@ func (s *Slots) List() (list []Slot) {
 	return list
 }
 
-// Find gives the slot of a name.
+// Find returns the slot of a name.
 func (s *Slots) Find(name string) (Slot, error) {
 	list := s.List()
 	if i := slices.IndexFunc(list, func(x Slot) bool { return x.Name == name }); i >= 0 {
@@ -126,7 +127,7 @@ func missing(name string) error {
 	return pgerr.Newf(pgerr.UndefinedObject, "replication slot \"%s\" does not exist", name)
 }
 
-// Create makes a slot at the end of the stream for a session. seen is that of kv.Stream.Hold.
+// Create creates a slot at the end of the stream, for a session. seen is as for kv.Stream.Hold.
 func (s *Slots) Create(ctx context.Context, name string, d Definition, user int32, seen func(kv.Timestamp) error) (kv.Position, error) {
 	return s.add(name, d, user, func(note []byte) (kv.Position, error) {
 		if _, err := s.stream.Hold(ctx, holdPrefix+name, note, seen); err != nil {
@@ -149,7 +150,7 @@ func (s *Slots) Copy(of, name string, d Definition, user int32) (kv.Position, er
 	return at, err
 }
 
-// add takes a name, and keeps it if hold succeeds.
+// add reserves a slot's name, and keeps the slot if hold succeeds.
 func (s *Slots) add(name string, d Definition, user int32, hold func(note []byte) (kv.Position, error)) (kv.Position, error) {
 	note, err := json.Marshal(d)
 	if err != nil {
@@ -189,7 +190,7 @@ func (s *Slots) wake() {
 	s.freed = make(chan struct{})
 }
 
-// Acquire gives a slot to a session, until Release. With wait it waits while another session has the slot.
+// Acquire reserves a slot for a session until Release. If wait is set, it waits while another session has the slot.
 func (s *Slots) Acquire(ctx context.Context, name string, user int32, wait bool) (Slot, error) {
 	for {
 		s.mu.Lock()
@@ -216,7 +217,7 @@ func (s *Slots) Acquire(ctx context.Context, name string, user int32, wait bool)
 	}
 }
 
-// Release gives an acquired slot back.
+// Release releases an acquired slot.
 func (s *Slots) Release(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -254,7 +255,7 @@ func (s *Slots) Confirm(name string, to kv.Position) error {
 	return Gone(name, s.stream.Advance(holdPrefix+name, to, nil))
 }
 
-// Gone words the error of a reader whose slot has lost the stream. It leaves other errors as they are.
+// Gone converts kv.ErrGone to the error for an invalidated slot. It returns other errors unchanged.
 func Gone(name string, err error) error {
 	if !errors.Is(err, kv.ErrGone) {
 		return err
@@ -286,7 +287,7 @@ func (s *Slots) Drop(ctx context.Context, name string, user int32, wait bool) er
 	return s.stream.Release(holdPrefix + name)
 }
 
-// Leave removes the temporary slots of a session, and gives back others that a fault has left with it.
+// Leave drops a session's temporary slots, and releases any others that it still has after a failure.
 func (s *Slots) Leave(user int32) {
 	var own []Slot
 	s.mu.Lock()
@@ -298,13 +299,13 @@ func (s *Slots) Leave(user int32) {
 	s.mu.Unlock()
 	for _, slot := range own {
 		if s.Release(slot.Name); slot.Temporary {
-			_ = s.stream.Release(holdPrefix + slot.Name) // else the next start does it
+			_ = s.stream.Release(holdPrefix + slot.Name) // on failure the next start drops it
 			s.forget(slot.Name)
 		}
 	}
 }
 
-// Limit takes the stream from the slots that are more than so many bytes behind its end, and returns them.
+// Limit invalidates the slots that lag the end of the stream by more than the given bytes, and returns them.
 func (s *Slots) Limit(bytes int64) (lost []Slot, err error) {
 	end, _ := s.stream.Ends()
 	for _, slot := range s.List() {
