@@ -15,20 +15,21 @@ import (
 	"datapunk/types"
 )
 
-// mostShapes is how many statements a table keeps. Updates that leave out other long values have other shapes.
+// mostShapes limits the prepared statements for one table. Updates that omit different unchanged large values need different
+// statements.
 const mostShapes = 64
 
 var kindWords = map[byte]string{logicalrep.KindBegin: "BEGIN", logicalrep.KindCommit: "COMMIT", logicalrep.KindInsert: "INSERT", logicalrep.KindUpdate: "UPDATE",
 	logicalrep.KindDelete: "DELETE", logicalrep.KindTruncate: "TRUNCATE", logicalrep.KindRelation: "RELATION"}
 
-// applier repeats the messages of pgoutput in a round's session.
+// applier applies the messages of pgoutput in a round's session.
 type applier struct {
 	*round
 	targets  map[types.OID]*target // by the publisher's OID
 	prepared int                   // statements so far
 	results  client.Local
 
-	// Of the transaction.
+	// The state of the current transaction.
 	catalog catalog.Snapshot
 	commit  kv.Position
 	xid     uint32
@@ -46,7 +47,7 @@ func newApplier(r *round) *applier {
 	return a
 }
 
-// apply takes one message. Its error tells in which transaction, as ALTER SUBSCRIPTION … SKIP wants to know it.
+// apply applies one message. Its error identifies the transaction, as ALTER SUBSCRIPTION … SKIP needs.
 func (a *applier) apply(ctx context.Context, data []byte) error {
 	m := &a.message
 	if err := m.Read(data); err != nil {
@@ -97,7 +98,8 @@ func (a *applier) act(ctx context.Context, m *logicalrep.Message) (err error) {
 	return a.change(ctx, m)
 }
 
-// finish commits (B1). The first commit after ALTER SUBSCRIPTION … SKIP ends that, whether it was the one or not.
+// finish commits (B1). The first commit after ALTER SUBSCRIPTION … SKIP clears that option, whether or not it was the one to
+// skip.
 func (a *applier) finish(ctx context.Context, m *logicalrep.Message) error {
 	skip := kv.Position(a.subscription.Skip)
 	if skip != 0 {
@@ -130,7 +132,7 @@ func (a *applier) forget(t *target) {
 	clear(t.statements)
 }
 
-// target is where the transaction's changes of a table go, or nil if they are not wanted (B3).
+// target returns the local target of a remote table, or nil if this transaction's changes to it must be skipped (B3).
 func (a *applier) target(remote types.OID) (*target, error) {
 	t := a.targets[remote]
 	if t == nil {
@@ -157,7 +159,7 @@ func (a *applier) change(ctx context.Context, m *logicalrep.Message) error {
 	if a.values, a.shape, err = t.arguments(m, a.values[:0], a.shape[:0]); err != nil {
 		return err
 	}
-	if t.deferrable != nil { // the rows of one statement of the publisher's come one by one
+	if t.deferrable != nil { // the rows of one remote statement arrive one at a time
 		a.session.Defer(t.deferrable)
 	}
 	restore, err := a.actAsWriter(a.catalog, t.table)
@@ -189,7 +191,7 @@ func (a *applier) change(ctx context.Context, m *logicalrep.Message) error {
 	return err
 }
 
-// missed logs that an update or a deletion has changed no row. It names the partition if the key tells one.
+// missed logs that an update or delete found no row. It names the partition if the key determines one.
 func (a *applier) missed(t *target, kind byte) {
 	table, what := t.table, "relation"
 	if table.Partition != nil && t.unique {
@@ -208,7 +210,8 @@ func (a *applier) missed(t *target, kind byte) {
 	}
 }
 
-// prepare makes a statement whose parameters are read as values of some columns. So a key is rounded as it was when it was stored.
+// prepare prepares a statement whose parameters have the types and modifiers of some columns. A key is thus rounded as it was
+// when it was stored.
 func (a *applier) prepare(ctx context.Context, name, sql string, params []*desc.Column) error {
 	oids, mods := make([]types.OID, len(params)), make([]int32, len(params))
 	for i, c := range params {

@@ -15,7 +15,7 @@ import (
 	"datapunk/types/format"
 )
 
-// leastRound is how long the other tables get their changes at least, before a table that has failed is tried again.
+// leastRound is the minimum time for which other tables receive changes before a failed copy is retried.
 const leastRound = 5 * tick
 
 // copyTables copies the tables that are not ready, each in a transaction of its own, and from one snapshot as long as none
@@ -70,7 +70,7 @@ func (r *round) copyTables(ctx context.Context) error {
 	return nil
 }
 
-// survey asks a publisher what the tables are made of that are not ready.
+// survey fetches from the publisher the structure of the tables that are not ready.
 func (r *round) survey(ctx context.Context, p *Publisher) (map[Name]string, error) {
 	c, err := r.Catalog.Latest(r.database)
 	if err != nil {
@@ -85,7 +85,8 @@ func (r *round) survey(ctx context.Context, p *Publisher) (map[Name]string, erro
 	return p.survey(ctx, names)
 }
 
-// stillNamed is errAgain if another table has taken the name of one, which a statement that waited for its lock has met instead.
+// stillNamed returns errAgain if another table has taken the table's name. A statement that waited for its lock would have used
+// that one instead.
 func (r *round) stillNamed(table *desc.Relation) error {
 	c, err := r.Catalog.Latest(r.database)
 	if err != nil {

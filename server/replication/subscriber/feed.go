@@ -30,8 +30,8 @@ type feed struct {
 type item struct {
 	at     kv.Position
 	sent   int64  // by the publisher's clock, in µs since 2000
-	data   []byte // of pgoutput, good until the next item; nil for a keepalive
-	answer bool   // the keepalive wants one
+	data   []byte // a pgoutput message, valid until the next item; nil for a keepalive
+	answer bool   // the keepalive requests a reply
 }
 
 // start turns the connection into the feed of a subscription, from a position on. The feed ends with the context.
@@ -88,7 +88,7 @@ func (f *feed) send(m pgproto3.FrontendMessage) error {
 	return err
 }
 
-// receive gives the bytes of the next CopyData, or none for the message that begins the feed.
+// receive returns the bytes of the next CopyData, or none for the message that begins the feed.
 func (f *feed) receive() ([]byte, error) {
 	for {
 		m, err := f.in.Receive()

@@ -26,10 +26,10 @@ const connectTimeout = time.Minute
 // Publisher is a replication connection to the server that a subscription follows.
 type Publisher struct {
 	conn    *pgconn.PgConn
-	version int // its major one
+	version int // major version
 }
 
-// Connect opens one. The publisher knows it by the subscription's name.
+// Connect connects to a subscription's publisher, and identifies itself by the subscription's name.
 func Connect(ctx context.Context, roles catalog.Snapshot, s *desc.Subscription) (*Publisher, error) {
 	config, err := ownerConfig(roles, s)
 	if err != nil {
@@ -51,11 +51,11 @@ func Connect(ctx context.Context, roles catalog.Snapshot, s *desc.Subscription) 
 		return nil, remote(ctx, pgerr.ConnectionFailure, err, "could not connect to the publisher")
 	}
 	p := &Publisher{conn: conn}
-	_, _ = fmt.Sscanf(conn.ParameterStatus("server_version"), "%d", &p.version) // without one it is taken for the oldest
+	_, _ = fmt.Sscanf(conn.ParameterStatus("server_version"), "%d", &p.version) // if it is missing, assume the oldest
 	return p, nil
 }
 
-// remote words what went wrong at the publisher or on the way to it, unless the caller was cancelled.
+// remote returns the error for a failure of the publisher or the connection, or the cause if ctx was cancelled.
 func remote(ctx context.Context, code pgerr.Code, err error, what string, args ...any) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -79,7 +79,7 @@ func (p *Publisher) ask(ctx context.Context, text string) ([][][]byte, error) {
 	return results[len(results)-1].Rows, nil
 }
 
-// list writes names for SQL, with commas between.
+// list quotes names, and joins them with commas.
 func list(names []string, quote func(string) string) string {
 	quoted := make([]string, len(names))
 	for i, name := range names {
@@ -88,7 +88,7 @@ func list(names []string, quote func(string) string) string {
 	return strings.Join(quoted, ", ")
 }
 
-// Missing lists those of some publications that the publisher does not have.
+// Missing returns those of the publications that the publisher does not have.
 func (p *Publisher) Missing(ctx context.Context, publications []string) (missing []string, err error) {
 	rows, err := p.ask(ctx, "SELECT name FROM pg_catalog.unnest(ARRAY["+list(publications, format.QuoteLiteral)+"]::pg_catalog.text[]) name WHERE name NOT IN (SELECT pubname FROM pg_catalog.pg_publication)")
 	if err != nil {
@@ -100,13 +100,13 @@ func (p *Publisher) Missing(ctx context.Context, publications []string) (missing
 	return missing, nil
 }
 
-// Name is that of a table, which is the same at both servers.
+// Name is a table's qualified name, which is the same on both servers.
 type Name struct{ Schema, Table string }
 
 func (n Name) String() string { return n.Schema + "." + n.Table }
 func (n Name) sql() string    { return format.QuoteIdent(n.Schema) + "." + format.QuoteIdent(n.Table) }
 
-// Tables lists those of some publications.
+// Tables returns the tables of some publications.
 func (p *Publisher) Tables(ctx context.Context, publications []string) (tables []Name, err error) {
 	what := "schemaname, tablename"
 	if p.version >= 15 {
@@ -138,7 +138,7 @@ func (p *Publisher) CreateSlot(ctx context.Context, name string, failover bool) 
 	return nil
 }
 
-// DropSlot drops it, once nobody reads it.
+// DropSlot drops a slot, after waiting until it is inactive.
 func (p *Publisher) DropSlot(ctx context.Context, name string) error {
 	if _, err := p.ask(ctx, sender.Drop+" "+safesql.Ident(name).String()+" WAIT"); err != nil {
 		return remote(ctx, pgerr.ConnectionFailure, err, "could not drop replication slot \"%s\" on publisher", name)
@@ -146,8 +146,8 @@ func (p *Publisher) DropSlot(ctx context.Context, name string) error {
 	return nil
 }
 
-// freeze begins a transaction that sees exactly the commits before the position that it returns. Only a new slot can tell
-// such a position. That slot goes with the connection.
+// freeze begins a transaction whose snapshot has exactly the commits before the returned position. Only creating a slot yields
+// such a position; the temporary slot is dropped with the connection.
 func (p *Publisher) freeze(ctx context.Context) (kv.Position, error) {
 	name := "pg_sync_" + strconv.Itoa(int(p.conn.PID()))
 	rows, err := p.ask(ctx, "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ")
@@ -216,7 +216,8 @@ func (p *Publisher) copyTo(ctx context.Context, w io.Writer, table Name, query s
 	return nil
 }
 
-// makeUp is an expression for a table's columns, the relations that hold its rows, and their files. It tells the present, whatever the snapshot.
+// makeUp returns a SQL expression that fingerprints a table: its columns, the relations that hold its rows, and their files. It
+// reflects the current state, regardless of the snapshot.
 func (p *Publisher) makeUp(oid string) string {
 	own := oid + "::pg_catalog.text || ':' || coalesce(pg_catalog.pg_relation_filenode(" + oid + "), 0) || " +
 		"ARRAY(SELECT pg_catalog.pg_describe_object('pg_catalog.pg_class'::pg_catalog.regclass, attrelid, attnum) FROM pg_catalog.pg_attribute " +
@@ -227,7 +228,7 @@ func (p *Publisher) makeUp(oid string) string {
 	return own + " || ARRAY(SELECT relid::pg_catalog.oid || ':' || coalesce(pg_catalog.pg_relation_filenode(relid), 0) FROM pg_catalog.pg_partition_tree(" + oid + ") ORDER BY 1)::pg_catalog.text"
 }
 
-// survey finds what the tables of some names are made of, for unchanged. It has to come before the snapshot.
+// survey returns the fingerprints of the tables with some names, for unchanged. It must be called before the snapshot is taken.
 func (p *Publisher) survey(ctx context.Context, tables []string) (map[Name]string, error) {
 	rows, err := p.ask(ctx, "SELECT nspname, relname, "+p.makeUp("c.oid")+" FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace "+
 		"WHERE relname = ANY (ARRAY["+list(tables, format.QuoteLiteral)+"]::pg_catalog.name[])")
@@ -241,9 +242,9 @@ func (p *Publisher) survey(ctx context.Context, tables []string) (map[Name]strin
 	return found, nil
 }
 
-// unchanged is errAgain if a table that was just copied is not made of what it was before the snapshot. An older snapshot sees none of
-// the rows that ALTER TABLE has rewritten. And if a partition has come or gone, or another table or column has taken a name, the stream does
-// not go on from the rows that were copied.
+// unchanged returns errAgain if a table that was just copied has another fingerprint than before the snapshot. An older
+// snapshot sees none of the rows that ALTER TABLE has rewritten. And if partitions have changed, or another table or column has
+// taken a name, the stream does not continue from the copied rows.
 func (p *Publisher) unchanged(ctx context.Context, table Name, was string) error {
 	rows, err := p.ask(ctx, "SELECT "+p.makeUp(format.QuoteLiteral(table.sql())+"::pg_catalog.regclass::pg_catalog.oid"))
 	if err != nil {

@@ -1,14 +1,16 @@
-// Package subscriber follows publications of other servers: it copies their tables, and then repeats their commits.
+// Package subscriber runs logical replication subscriptions. It copies the published tables from another server, and then
+// applies that server's commits.
 //
-// Each enabled subscription has one worker (worker.go), which is a session of its owner. It copies the tables that are new
-// to the subscription (copy.go), and then turns the publisher's changes into prepared statements (apply.go).
+// Each enabled subscription has one worker (worker.go), which runs in a session of the subscription's owner. It copies newly
+// subscribed tables (copy.go), and then applies the publisher's changes through prepared statements (apply.go).
 //
 // Invariants:
 //
-//	B1  A commit of the publisher's is one commit here, which also moves the subscription's origin. So none comes twice.
-//	B2  The publisher hears of a position only when all before it is durable here.
-//	B3  Nothing is applied while tables are copied. So a copy is never older than the origin, and its table takes exactly
-//	    the commits from the copy's position on.
+//	B1  Each of the publisher's commits is applied as one local commit, which also advances the replication origin.
+//	    So none is applied twice.
+//	B2  A position is confirmed to the publisher only when everything before it is durable here.
+//	B3  No changes are applied while tables are copied. So a copy is never older than the origin, and its table
+//	    receives exactly the commits from the copy's position on.
 package subscriber
 
 import (
@@ -28,7 +30,7 @@ import (
 	"datapunk/types"
 )
 
-// tick is how often the catalog is asked whether a subscription has changed, and a publisher hears of what was applied.
+// tick is the interval for checking whether a subscription has changed, and for confirming progress to the publisher.
 const tick = 100 * time.Millisecond
 
 // Session is a session of this node, as a worker uses it.
@@ -47,33 +49,33 @@ type Session interface {
 	Debugging() bool
 	Debug(format string, args ...any)
 
-	// Follow makes the session's commits those of a subscription's origin, and tells how far that is.
+	// Follow associates the session's commits with a subscription's origin, and returns the origin's progress.
 	Follow(ctx context.Context, subscription types.OID) (kv.Position, error)
 	// ActAs starts a security-restricted operation as a role.
 	ActAs(role types.OID) (restore func())
-	// Modify has the parameters of a named statement read with type modifiers, one for each.
+	// Modify sets the type modifier of each parameter of a named statement.
 	Modify(statement string, mods []int32)
-	// PartitionOf is the partition of a table for a unique key, whose values are the last parameters of the unnamed portal. It is
-	// nil if there is none.
+	// PartitionOf returns the partition of a table for a unique key, or nil. The key's values are the last parameters of the
+	// unnamed portal.
 	PartitionOf(c catalog.Snapshot, table *desc.Relation, key []*desc.Column) *desc.Relation
 	// Defer is SET CONSTRAINTS … DEFERRED.
 	Defer(constraints []types.OID)
 	// DiscardChecks drops the deferred checks of some constraints, whose tables are about to be truncated.
 	DiscardChecks(constraints []types.OID) error
-	// Relayed says which commit of the origin the transaction repeats: its end, and its time in µs since 2000.
+	// Relayed sets the remote commit that the transaction applies: its end position, and its time in µs since 2000.
 	Relayed(end kv.Position, time int64)
 	// Amend changes a descriptor within the transaction, if it is still there. change returns a changed copy.
 	Amend(ctx context.Context, id desc.ID, change func(desc.Object) desc.Object) error
 }
 
-// Node is what workers need of theirs.
+// Node is what the workers need from their node.
 type Node struct {
 	Catalog catalog.Store
 	Stream  kv.Stream
 	Clock   clock.Clock
 	// Open opens a session of a role, with settings that the role itself may not choose.
 	Open func(role *desc.Role, database *desc.Database, settings map[string]string) (Session, error)
-	// Settings are the node's, as they are now.
+	// Settings has the node's current settings.
 	Settings setting.Source
 	Log      func(*pgerr.Error)
 	// Paused, if not nil, reports whether an enabled subscription must not get a worker now.
@@ -83,7 +85,7 @@ type Node struct {
 // Status is what pg_stat_subscription and pg_stat_subscription_stats show. Times are in µs since 2000, 0 if not known.
 type Status struct {
 	Subscription            types.OID
-	PID                     int32     // of the worker's session, 0 between two
+	PID                     int32     // of the worker's session; 0 while there is none
 	Copying                 types.OID // the table, or 0
 	Received, Confirmed     kv.Position
 	Sent, Heard, Answered   int64
@@ -91,14 +93,14 @@ type Status struct {
 	Reset                   int64
 }
 
-// Workers are those of a node.
+// Workers manages the apply workers of a node.
 type Workers struct {
 	Node
 	mu      sync.Mutex
 	workers map[types.OID]*worker // also those that have stopped, for their counts
 }
 
-// New makes a node's, which Run starts.
+// New returns a node's Workers. Run starts them.
 func New(n Node) *Workers { return &Workers{Node: n, workers: map[types.OID]*worker{}} }
 
 // Run keeps a worker running for each enabled subscription, until the context ends.
@@ -153,7 +155,7 @@ func (all *Workers) survey() map[*desc.Subscription]types.OID {
 	return enabled
 }
 
-// worker is that of a subscription. The caller holds the mutex.
+// worker returns a subscription's worker, and creates it if needed. The caller holds the mutex.
 func (all *Workers) worker(subscription types.OID) *worker {
 	if all.workers[subscription] == nil {
 		all.workers[subscription] = &worker{Workers: all, oid: subscription, begun: map[types.OID]bool{}, status: Status{Subscription: subscription}}
@@ -161,8 +163,8 @@ func (all *Workers) worker(subscription types.OID) *worker {
 	return all.workers[subscription]
 }
 
-// Halt stops the worker of a subscription that is about to be dropped, and waits for it. If the subscription stays, it gets
-// another after the pause that follows an error.
+// Halt stops the worker of a subscription that is about to be dropped, and waits for it. If the subscription survives, the
+// worker restarts after the usual retry interval.
 func (all *Workers) Halt(ctx context.Context, s *desc.Subscription) error {
 	all.mu.Lock()
 	w := all.worker(s.OID)
@@ -182,7 +184,7 @@ func (all *Workers) Halt(ctx context.Context, s *desc.Subscription) error {
 	}
 }
 
-// List tells of the subscriptions that have had a worker.
+// List returns the status of each subscription that has had a worker.
 func (all *Workers) List() (list []Status) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -192,7 +194,7 @@ func (all *Workers) List() (list []Status) {
 	return list
 }
 
-// Begun tells whether a copy of a table has begun since the node started.
+// Begun reports whether a copy of a table has begun since the node started.
 func (all *Workers) Begun(t *desc.SubscribedTable) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -200,7 +202,7 @@ func (all *Workers) Begun(t *desc.SubscribedTable) bool {
 	return w != nil && w.begun[t.OID]
 }
 
-// Reset forgets the errors that were counted for a subscription.
+// Reset resets a subscription's error counts.
 func (all *Workers) Reset(subscription types.OID, now int64) {
 	all.mu.Lock()
 	defer all.mu.Unlock()

@@ -15,20 +15,20 @@ import (
 	"datapunk/types/format"
 )
 
-// target is a table of the publisher's and the one here that takes its changes. It writes the statements for them.
+// target maps a publisher's table to the local table that receives its changes, and generates the statements that apply them.
 type target struct {
 	remote *logicalrep.Relation
 	name   Name
 
-	// The rest is known once a change has come, and holds for one state of the catalog.
+	// The remaining fields are set at the first change, and are valid for one state of the catalog.
 	catalog    catalog.Snapshot
 	table      *desc.Relation
 	columns    []*desc.Column    // for each of remote
-	key        []int             // the places, in a row of the publisher's, of the values by which a row is found
-	unique     bool              // they find one row at most, and are never null
-	unkeyed    error             // why no row can be found, or nil
+	key        []int             // the indexes of the key's values in a remote row
+	unique     bool              // the key matches at most one row, and is never null
+	unkeyed    error             // why rows cannot be identified, or nil
 	deferrable []types.OID       // its deferrable keys and exclusions, and those of its partitions
-	statements map[string]string // their names, by shape
+	statements map[string]string // statement names by shape
 }
 
 // localColumns finds the columns of a table that have some names.
@@ -51,7 +51,7 @@ func localColumns(table *desc.Relation, name Name, names []string) (columns []*d
 	return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "logical replication target relation \"%s\" is missing replicated %s: %s", name, word, strings.Join(missing, ", "))
 }
 
-// Find is the table of a name that a subscription may write to, or nil if there is no relation of that name.
+// Find returns the named table if a subscription may write to it, or nil if there is no such relation.
 func Find(c catalog.Snapshot, name Name) (*desc.Relation, error) {
 	schema, _ := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: name.Schema}).(*desc.Schema)
 	if schema == nil {
@@ -65,7 +65,7 @@ func Find(c catalog.Snapshot, name Name) (*desc.Relation, error) {
 	return r, nil
 }
 
-// resolve finds the table here.
+// resolve looks up the local table.
 func (t *target) resolve(c catalog.Snapshot) (err error) {
 	if t.table, err = Find(c, t.name); err != nil {
 		return err
@@ -129,7 +129,7 @@ func (t *target) keyNotSent() error {
 	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "publisher did not send replica identity column expected by the logical replication target relation \"%s\"", t.name)
 }
 
-// only is the table without those that inherit from it, but with its partitions.
+// only returns the table's name in SQL, so that it excludes inheritance children but includes partitions.
 func (t *target) only() string {
 	if t.table.Partition != nil {
 		return t.name.sql()
@@ -137,7 +137,7 @@ func (t *target) only() string {
 	return "ONLY " + t.name.sql()
 }
 
-// sought is the row of a message that has the key.
+// sought returns the row of a message that contains the key.
 func sought(m *logicalrep.Message) []logicalrep.Value {
 	if len(m.Old) > 0 {
 		return m.Old
@@ -167,7 +167,7 @@ func (t *target) arguments(m *logicalrep.Message, values []logicalrep.Value, sha
 	return values, shape, t.unkeyed
 }
 
-// statement writes that of a shape, and tells the columns of its parameters. It is empty for an update that sets nothing.
+// statement returns the SQL for a shape, and the column of each parameter. The SQL is empty for an update that sets nothing.
 func (t *target) statement(shape []byte) (sql string, params []*desc.Column) {
 	param := func(c *desc.Column) string {
 		params = append(params, c)
@@ -204,7 +204,7 @@ func (t *target) statement(shape []byte) (sql string, params []*desc.Column) {
 	}
 	conditions = append(conditions, t.rowHashConditions(sought)...)
 	where := strings.Join(conditions, " AND ")
-	switch { // of several rows that are alike, the publisher has changed one
+	switch { // the publisher has changed only one of several identical rows
 	case t.unique:
 	case t.table.Partition != nil:
 		where += " AND (tableoid, ctid) = (SELECT tableoid, ctid FROM " + t.only() + " WHERE " + where + " LIMIT 1)"
@@ -236,14 +236,14 @@ func (t *target) rowHashConditions(sought map[string]string) []string {
 	return nil
 }
 
-// equal is the condition that a column has a value.
+// equal returns the SQL condition that a column equals a value.
 func (t *target) equal(c *desc.Column, name, value string) string {
 	declared := t.catalog.Type(c.Type)
 	base := declared.Undomained()
 	schema := format.QuoteIdent(t.catalog.Schema(base.Schema).Name)
 	cast, operator := "", " = "
 	switch own, _ := t.catalog.Get(desc.ClassType, base.OID).(*desc.Type); {
-	case base.Category == 'G': // shapes are = if their areas are
+	case base.Category == 'G': // geometric = compares only areas
 		cast = "::text"
 	case base.Kind == types.Enum && base != declared: // no operator takes a domain over an enum
 		cast = "::" + schema + "." + format.QuoteIdent(base.Name)

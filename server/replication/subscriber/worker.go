@@ -24,7 +24,7 @@ import (
 	"datapunk/types"
 )
 
-// worker follows one subscription. The mutex of Workers guards its fields.
+// worker is the apply worker of one subscription. The mutex of Workers guards its fields.
 type worker struct {
 	*Workers
 	oid      types.OID // of the subscription
@@ -33,7 +33,7 @@ type worker struct {
 	stopped  chan struct{}
 	status   Status
 	begun    map[types.OID]bool // the desc.SubscribedTables of which it has begun a copy
-	// After an error the worker rests until notBefore, unless the subscription is another than it began with.
+	// After an error the worker waits until notBefore, unless the subscription has changed since began.
 	began       *desc.Subscription
 	notBefore   time.Time
 	haltedUntil time.Time // see Halt
@@ -52,11 +52,11 @@ func (w *worker) logf(format string, args ...any) {
 	w.Log(&pgerr.Error{Severity: "LOG", Message: fmt.Sprintf(format, args...)})
 }
 
-// live is one round of the worker: from its connection to an error, or to a change of its subscription.
+// live runs one round of the worker: from connecting until an error, or a change to its subscription.
 func (w *worker) live(ctx context.Context) {
 	var err error
 	defer func() {
-		if fault := recover(); fault != nil { // a fault of ours ends one round, not the node
+		if fault := recover(); fault != nil { // a panic ends only the round, not the node
 			w.Log(pgerr.Internal("%v\n%s", fault, debug.Stack()))
 		}
 		w.mu.Lock()
@@ -80,19 +80,19 @@ func (w *worker) live(ctx context.Context) {
 	}
 }
 
-// round is a worker between two starts. What it read of the catalog at its start holds for all of it.
+// round is one run of a worker. It uses the subscription and tables that it read at its start.
 type round struct {
 	*worker
 	subscription *desc.Subscription
 	tables       map[types.OID]desc.SubscribedTable // by their own OID here
 	version      atomic.Uint64                      // of the catalog, when they were last compared
 	session      Session
-	retry        time.Time // when tables are copied again that have failed; zero if none has
+	retry        time.Time // when to retry failed copies; zero if none has failed
 
 	applied atomic.Uint64 // the publisher's position before which all is committed here
-	busy    atomic.Bool   // within a transaction of the publisher's
-	waiting atomic.Int64  // since when the publisher is awaited, in µs; 0 while it is not
-	asked   atomic.Bool   // the publisher wants an answer
+	busy    atomic.Bool   // within a remote transaction
+	waiting atomic.Int64  // when the wait for the publisher began, in µs; 0 if not waiting
+	asked   atomic.Bool   // the publisher has requested a reply
 }
 
 // read finds a subscription that is enabled, and its tables.
@@ -113,7 +113,7 @@ func (w *worker) read() (s *desc.Subscription, tables map[types.OID]desc.Subscri
 	return s, tables
 }
 
-// outdated tells whether the subscription or its tables have changed since the round began.
+// outdated reports whether the subscription or its tables have changed since the round began.
 func (r *round) outdated() bool {
 	version := r.Catalog.Version()
 	if version == r.version.Load() {
@@ -173,7 +173,7 @@ func (r *round) run(ctx context.Context) (err error) {
 	return err
 }
 
-// unsecured refuses a table whose policies hold for the subscription's owner: they would leave changes out without a word.
+// unsecured refuses a table whose row security applies to the writing role, since policies would silently skip changes.
 func (r *round) unsecured(c catalog.Snapshot, table *desc.Relation) error {
 	if owner := c.Role(r.writer(table)); owner != nil && privilege.Secured(c, owner.OID, table, false) {
 		return pgerr.Newf(pgerr.FeatureNotSupported, "user \"%s\" cannot replicate into relation with row-level security enabled: \"%s\"", owner.Name, table.Name)
@@ -214,7 +214,7 @@ func (r *round) amend(ctx context.Context, s Session, change func(*desc.Subscrip
 	})
 }
 
-// follow applies what the publisher sends from a position on. It ends by an error only.
+// follow applies the publisher's changes from a position on. It returns only with an error.
 func (r *round) follow(ctx context.Context, stop context.CancelCauseFunc, from kv.Position) error {
 	p, err := r.connect(ctx)
 	if err != nil {
@@ -229,7 +229,7 @@ func (r *round) follow(ctx context.Context, stop context.CancelCauseFunc, from k
 	var beside sync.WaitGroup
 	beside.Go(func() { stop(pgerr.Guard(func() error { return r.confirm(ctx, f) })) })
 	defer beside.Wait()
-	defer stop(nil) // after a fault too
+	defer stop(nil) // also after a panic
 	a := newApplier(r)
 	for err == nil {
 		r.waiting.Store(decode.Micros(r.Clock.Now()))
@@ -251,7 +251,7 @@ func (r *round) take(ctx context.Context, a *applier, next item) error {
 	if next.data != nil {
 		return a.apply(ctx, next.data)
 	}
-	if !r.busy.Load() && uint64(next.at) > r.applied.Load() { // nothing before it is for us
+	if !r.busy.Load() && uint64(next.at) > r.applied.Load() { // nothing before it is published
 		r.applied.Store(uint64(next.at))
 	}
 	if next.answer {
@@ -260,8 +260,8 @@ func (r *round) take(ctx context.Context, a *applier, next item) error {
 	return nil
 }
 
-// confirm tells the publisher how far the round is, and watches for reasons to end it. It runs beside the applying, which
-// may wait long for a lock.
+// confirm reports progress to the publisher, and watches for reasons to end the round. It runs concurrently with the applier,
+// which may wait long for a lock.
 func (r *round) confirm(ctx context.Context, f *feed) error {
 	var told kv.Position
 	var last, lastAsked time.Time
@@ -294,7 +294,7 @@ func (r *round) confirm(ctx context.Context, f *feed) error {
 	return nil
 }
 
-// tell sends the publisher a position, once all before it is durable (B2).
+// tell confirms a position to the publisher, after making everything before it durable (B2).
 func (r *round) tell(ctx context.Context, f *feed, at kv.Position, ask bool) error {
 	if written, durable := r.Stream.Ends(); durable < written {
 		if err := r.Stream.Flush(); err != nil {
