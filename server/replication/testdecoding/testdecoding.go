@@ -1,4 +1,5 @@
-// Package testdecoding is the output plugin test_decoding: a line of text for each change, as PostgreSQL's contrib writes it.
+// Package testdecoding implements the output plugin test_decoding, which prints each change as a line of text in PostgreSQL's
+// format.
 package testdecoding
 
 import (
