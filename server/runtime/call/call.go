@@ -1,10 +1,11 @@
-// Package call runs the routines that users wrote, in SQL, PL/pgSQL and extensions' languages: functions, procedures, triggers and DO.
+// Package call runs user-defined functions, procedures, triggers and DO blocks, written in SQL, PL/pgSQL or an extension's
+// language.
 //
-// A session has one Stack. It knows which routines are under way and what they may do, and it keeps their texts once they are read.
-// Statements are the session's business: the Stack reaches them through the door Session.
+// Each session has one Stack, which tracks the active routines and what they may do, and caches their parsed bodies. The Stack
+// runs their SQL statements through the Session interface.
 //
-// The statements of a body run one after the other in the caller's transaction. Those of a volatile function see what was changed
-// before each of them. Those of other functions see what the calling query sees, and may change nothing.
+// The statements of a body run in order in the caller's transaction. In a volatile function, each statement sees the changes
+// made before it. In other functions, statements use the calling query's snapshot, and must be read-only.
 package call
 
 import (
@@ -27,17 +28,18 @@ import (
 	"datapunk/types/vector"
 )
 
-// Session is what routines ask of the session in which they run.
+// Session is the interface through which routines use their session.
 type Session interface {
 	procedure.Session
 	procedure.Tracker
-	// Catalog is the catalog as the transaction sees it.
+	// Catalog returns the catalog as the transaction sees it.
 	Catalog() (catalog.Snapshot, error)
-	// Names binds the names in a function's declarations.
+	// Names returns a binder for the names in a function's declarations.
 	Names(catalog.Snapshot) *bind.Binder
 	User() types.OID
 	setting.Source
-	// Assume takes on a function's owner and settings, and counts the call. leave undoes that, and is nil if there is nothing to undo.
+	// Assume switches to a function's owner and settings, and counts the call. leave undoes that, and is nil if there is
+	// nothing to undo.
 	Assume(f *function.Func) (leave func(), err error)
 	// OpenView takes a snapshot of all tables, and CloseView releases it.
 	OpenView() (kv.View, error)
@@ -47,17 +49,17 @@ type Session interface {
 	Confine(c catalog.Snapshot, f *function.Func) (leave func(), err error)
 	// Space opens a memory account, which the caller has to close.
 	Space() *spill.Space
-	// Part makes a statement of an SQL function ready.
+	// Part prepares a statement of a SQL function.
 	Part(of *bind.Routine, statement *parser.Statement) Part
 }
 
 // Part is a statement of an SQL function.
 type Part interface {
-	// Start opens a query. What is no query runs at once, and gives nil.
+	// Start opens a query. It runs a utility statement at once, and returns nil.
 	Start(params []*vector.Vector) (Query, error)
 }
 
-// Query is a query of an SQL function, under way.
+// Query is a running query of a SQL function.
 type Query interface {
 	Types() []*types.Type
 	Fields() []types.Field
@@ -73,25 +75,25 @@ type Query interface {
 type Caller interface {
 	View() kv.View
 	Space() *spill.Space
-	// AtEnd notes what is to be done when nobody reads the set of a call any more: at the next End of the call, or when the query is closed.
+	// AtEnd registers the cleanup of a set-returning call. It runs at the next End for that call, or when the query is closed.
 	AtEnd(c *function.Call, end func())
 	End(c *function.Call)
 }
 
-// Stack is the routines of one session.
+// Stack is the call stack of a session's routines, with its cache of parsed bodies.
 type Stack struct {
 	session Session
-	deepest int // level at which Deeper last checked the memory
+	deepest int // level at which CheckDepth last checked the memory
 	frame
 	snapshot snapshot
 	entered  entry
-	triggers int                      // how many are under way
+	triggers int                      // trigger nesting depth
 	contexts []procedure.Context      // the outermost first
 	bodies   map[types.OID][]*body    // of SQL functions, by function
 	programs map[types.OID][]*program // in PL/pgSQL, by function
 }
 
-// frame is what holds while the innermost routine runs.
+// frame is the state of the innermost running routine.
 type frame struct {
 	depth       int
 	steady      bool         // it is not volatile
@@ -108,7 +110,7 @@ type entry struct {
 	outside, inside bind.Origin
 }
 
-// maxDepth bounds functions that call functions.
+// maxDepth limits the nesting of function calls.
 const maxDepth = 1000
 
 // New makes the stack of a session.
@@ -116,7 +118,7 @@ func New(s Session) *Stack {
 	return &Stack{session: s, bodies: map[types.OID][]*body{}, programs: map[types.OID][]*program{}}
 }
 
-// Depth is how many routines are under way.
+// Depth returns the number of active routines.
 func (s *Stack) Depth() int { return s.depth }
 
 // Origin returns who wrote the running statement.
@@ -131,20 +133,20 @@ func (s *Stack) SetOrigin(o bind.Origin) (previous bind.Origin) {
 // Confined reports whether a running routine has given up a superuser's privileges.
 func (s *Stack) Confined() bool { return s.confined }
 
-// Steady tells that the routine which runs is not volatile.
+// Steady reports whether the running routine is stable or immutable.
 func (s *Stack) Steady() bool { return s.steady }
 
-// MayEnd tells that the routine which runs may end the transaction.
+// MayEnd reports whether the running routine may end the transaction.
 func (s *Stack) MayEnd() bool { return s.ending }
 
-// Ending says whether the procedure that is called next may end the transaction, until restore is called.
+// Ending sets whether the next procedure called may end the transaction, until restore is called.
 func (s *Stack) Ending(may bool) (restore func()) {
 	before := s.ending
 	s.ending = may
 	return func() { s.ending = before }
 }
 
-// Enter adds a line to the context of errors and notices. It gives the context around it, or nil.
+// Enter pushes a line onto the context of errors and notices. It returns the enclosing context, or nil.
 func (s *Stack) Enter(c procedure.Context) (around procedure.Context) {
 	if n := len(s.contexts); n > 0 {
 		around = s.contexts[n-1]
@@ -156,13 +158,13 @@ func (s *Stack) Enter(c procedure.Context) (around procedure.Context) {
 // Leave undoes the last Enter.
 func (s *Stack) Leave() { s.contexts = s.contexts[:len(s.contexts)-1] }
 
-// Inside tells that the statement which runs was not sent by the client itself.
+// Inside reports whether the running statement is nested, rather than sent by the client.
 func (s *Stack) Inside() bool { return len(s.contexts) > 0 }
 
-// Where is the context of an error or a notice, the innermost line first.
+// Where returns the CONTEXT of an error or notice, with the innermost line first.
 func (s *Stack) Where() string { return where(s.contexts) }
 
-// Around is Where without what was entered last.
+// Around is like Where without the innermost line.
 func (s *Stack) Around() string { return where(s.contexts[:max(len(s.contexts)-1, 0)]) }
 
 func where(contexts []procedure.Context) string {
@@ -175,22 +177,22 @@ func where(contexts []procedure.Context) string {
 	return strings.Join(lines, "\n")
 }
 
-// Mark is how high a stack is.
+// Mark is a position in the stack.
 type Mark struct{ depth, contexts int }
 
-// Mark is for who catches errors: BackTo forgets what the error has left on the stack.
+// Mark returns the current position, to which an exception handler returns by BackTo.
 func (s *Stack) Mark() Mark { return Mark{s.depth, len(s.contexts)} }
 
-// BackTo goes back to a mark.
+// BackTo discards what an error has left on the stack above a mark.
 func (s *Stack) BackTo(m Mark) { s.depth, s.contexts = m.depth, s.contexts[:m.contexts] }
 
-// Deeper refuses one more function, or one more query that a function runs, within those that are under way.
+// Deeper returns an error if one more nested function or query would exceed the limits on depth or memory.
 func (s *Stack) Deeper() error {
-	const linesOfCall = 4 // of context, at most
+	const linesOfCall = 4 // the most context lines that one call adds
 	if s.depth >= maxDepth || len(s.contexts) >= linesOfCall*maxDepth {
 		return pgerr.TooDeep()
 	}
-	// Each level keeps the batches of its open queries, which no account has.
+	// Each level holds the batches of its open queries, which are not charged to any account.
 	const uncheckedLevels = 8
 	if s.depth == 0 {
 		s.deepest = uncheckedLevels
@@ -203,7 +205,8 @@ func (s *Stack) Deeper() error {
 	return stack.Check()
 }
 
-// within runs something as a function is to run. caller is nil if no query calls it.
+// within calls run in a new frame for f, with f's owner, settings and snapshot rules. caller is nil if the call does not come
+// from a query.
 func (s *Stack) within(f *function.Func, caller Caller, run func() error) error {
 	if err := s.Deeper(); err != nil {
 		return err
@@ -245,7 +248,8 @@ func (s *Stack) within(f *function.Func, caller Caller, run func() error) error 
 	return run()
 }
 
-// Call runs a function for row i of its arguments, and puts the result there in out. caller is nil if no query calls it.
+// Call evaluates a function for row i of its arguments, and writes the result to row i of out. caller is nil if the call does
+// not come from a query.
 func (s *Stack) Call(caller Caller, c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 	return s.within(c.Func, caller, func() error {
 		if c.Func.Language == routine.PLpgSQL {

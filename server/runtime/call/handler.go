@@ -64,7 +64,7 @@ func (s *Stack) runHandler(call *language.Call) error {
 	return h.Call(s.session, call)
 }
 
-// handlerCall describes a call, but for Emit.
+// handlerCall builds the description of a call. The caller sets Emit.
 func (s *Stack) handlerCall(c *function.Call, args []*vector.Vector, i int) (*language.Call, error) {
 	columns := bind.RoutineFor(c).Columns
 	switch {

@@ -7,20 +7,21 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// PlaceInBody points an error within a function's body at its place in CREATE FUNCTION, if the body
-// stands there once.
+// PlaceInBody converts an error's position in a function's body to a position in the CREATE FUNCTION statement, if the body
+// occurs there exactly once.
 func PlaceInBody(sql string, err error) {
 	e := pgerr.Of(err)
 	if e.InternalPosition == 0 {
 		return
 	}
-	e.Where = e.Where[:max(strings.LastIndexByte(e.Where, '\n'), 0)] // without that of the function
+	e.Where = e.Where[:max(strings.LastIndexByte(e.Where, '\n'), 0)] // drop the function's own context line
 	if place := placeOf(sql, e.InternalQuery, e.InternalPosition); place > 0 {
 		e.Position, e.InternalPosition, e.InternalQuery = place, 0, ""
 	}
 }
 
-// placeOf is where in a statement a place of a body is that is one of its literals; 0 if none is, or several are.
+// placeOf maps a position in a body to one in the statement that has the body as a literal. It returns 0 unless exactly one
+// literal matches.
 func placeOf(sql, body string, place int) int {
 	found := 0
 	for at := range len(sql) {
@@ -43,7 +44,8 @@ func placeOf(sql, body string, place int) int {
 	return found
 }
 
-// quotedPlace is where in a literal a place of its text is: quotes stand there twice. 0 if it has another text.
+// quotedPlace maps a position in a text to one in its literal, where quotes are doubled. It returns 0 if the literal has
+// another text.
 func quotedPlace(literal, text string, place int) int {
 	moved, left := place, place
 	for _, r := range text {

@@ -19,19 +19,20 @@ import (
 	"datapunk/types/vector"
 )
 
-// program is a function in PL/pgSQL made ready for a kind of call. It is shared by the call sites
-// of a session, and by calls within calls.
+// program is a PL/pgSQL function compiled for particular argument types or a trigger's table. All calls in a session share it,
+// including recursive ones.
 type program struct {
 	*procedure.Program
 	fn    *function.Func
 	args  []*types.Type
-	table types.OID   // whose trigger it is, or 0
-	row   desc.Object // the function in the catalog
+	table types.OID   // the trigger's table, or 0
+	row   desc.Object // the function's descriptor
 	rules rules
-	seen  uint64 // the version of the catalog with which it agreed last
+	seen  uint64 // the last catalog version in which it was valid
 }
 
-// agrees tells whether the types of a program's variables are still those for which it was read: a table may have another column.
+// agrees reports whether the types of a program's variables are unchanged since it was compiled. For example, a table may have
+// gained a column.
 func (p *program) agrees(snapshot catalog.Snapshot) bool {
 	if p.seen == snapshot.Version() {
 		return true
@@ -45,8 +46,8 @@ func (p *program) agrees(snapshot catalog.Snapshot) bool {
 	return true
 }
 
-// rules are the settings by which a function's text is read. Those of the first time hold until the function
-// is changed, however often it is read again because something else was.
+// rules has the settings under which a function is parsed. Those of its first compilation apply until the function itself
+// changes, even if it is recompiled for other reasons.
 type rules struct {
 	strict   bool
 	conflict plpgsql.Conflict
@@ -63,7 +64,7 @@ func (s *Stack) rules() (r rules) {
 	return r
 }
 
-// program finds the one for a call, or reads the function's text.
+// program returns the cached program for a call, or compiles it.
 func (s *Stack) program(c *function.Call, table types.OID) (*program, error) {
 	snapshot, err := s.session.Catalog()
 	if err != nil {
@@ -107,8 +108,8 @@ func (s *Stack) program(c *function.Call, table types.OID) (*program, error) {
 	return p, nil
 }
 
-// read reads a function's text, for the arguments of a call; create is the statement that makes it,
-// which has the body looked at.
+// read compiles a function for the argument types of a call. create is the text of CREATE FUNCTION if the body is being
+// validated, and otherwise "".
 func (s *Stack) read(c *function.Call, create string, by rules) (*program, error) {
 	f, args, result := c.Func, c.Args, c.Return
 	snapshot, err := s.session.Catalog()
@@ -172,8 +173,7 @@ func (s *Stack) read(c *function.Call, create string, by rules) (*program, error
 	return p, nil
 }
 
-// Check reads the text of a function in PL/pgSQL that the statement create makes, as if it were called with
-// numbers for what is polymorphic.
+// Check validates the body of a function that the statement create defines. It assumes integers for polymorphic arguments.
 func (s *Stack) Check(f *function.Func, create string) error {
 	if hasHandler(f) {
 		return s.validate(f)
@@ -227,7 +227,7 @@ func CheckExtra(name, value string) error {
 	return nil
 }
 
-// shadows warns of a variable that hides another, if that is wanted.
+// shadows reports a variable that shadows another, if plpgsql.extra_errors or plpgsql.extra_warnings asks for that.
 func (s *Stack) shadows(create string, e *pgerr.Error) error {
 	for _, list := range []setting.StringSetting{setting.PLpgSQLExtraErrors, setting.PLpgSQLExtraWarnings} {
 		for _, what := range format.SplitNames(list.In(s.session)) {
@@ -246,7 +246,7 @@ func (s *Stack) shadows(create string, e *pgerr.Error) error {
 	return nil
 }
 
-// setRows is a set that is complete.
+// setRows reads a materialized result set.
 type setRows struct{ scan *spill.Scan }
 
 func (r *setRows) Next(out []*vector.Vector, max int) (int, error) {
@@ -287,7 +287,7 @@ func (s *Stack) callProgram(c *function.Call, args []*vector.Vector, i int, out 
 	return nil
 }
 
-// programRows calls one that returns a set. All of the set is there when the function ends.
+// programRows calls a set-returning PL/pgSQL function, and materializes its result.
 func (s *Stack) programRows(caller Caller, c *function.Call, args []*vector.Vector) (function.Rows, error) {
 	p, err := s.program(c, 0)
 	if err != nil {
@@ -314,7 +314,7 @@ func (s *Stack) programRows(caller Caller, c *function.Call, args []*vector.Vect
 	return &setRows{kept.Scan()}, nil
 }
 
-// Do runs the block of a DO statement. alone says that the statement is all of its transaction, which the block may then end.
+// Do runs a DO block. alone says that the statement has its own transaction, which the block may then end.
 func (s *Stack) Do(language types.OID, statement, source string, alone bool) error {
 	f := &function.Func{Source: source, Kind: function.Procedure, Language: language, Volatility: function.Volatile}
 	defer s.Ending(s.ending || s.depth == 0 && alone)()

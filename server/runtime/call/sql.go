@@ -13,8 +13,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// body is an SQL function made ready for arguments of some types and for a user. It is shared
-// by the call sites of a session, and by calls within calls.
+// body is a SQL function prepared for particular argument types and one user. All calls in a session share it, including
+// recursive ones.
 type body struct {
 	*bind.Routine
 	user       types.OID
@@ -63,7 +63,7 @@ func (b *body) put(out *vector.Vector, i int, batch *vector.Batch, row int) {
 	out.SetBytes(i, b.encoder.Encode(batch.Cols, row))
 }
 
-// whole tells that a single output column is all of a composite result.
+// whole reports whether a single output column is the entire composite result.
 func (b *body) whole(cols []*vector.Vector) bool {
 	if len(cols) != 1 || b.Func.Kind == function.Procedure {
 		return false
@@ -72,7 +72,7 @@ func (b *body) whole(cols []*vector.Vector) bool {
 	return t == b.Return || t == types.Record && len(b.Columns) != 1 || b.Return != types.Record && t.Kind == types.Composite && len(b.Columns) != 1
 }
 
-// body finds the function's statements, or parses them.
+// body returns the cached body for a call, or parses it.
 func (s *Stack) body(c *function.Call) (*body, error) {
 	user := s.session.User()
 	if b, ok := c.State.(*body); ok && b.Func == c.Func && b.user == user {
@@ -96,14 +96,14 @@ func (s *Stack) body(c *function.Call) (*body, error) {
 		each.Last = i == len(parsed)-1
 		b.statements = append(b.statements, s.session.Part(&each, &parsed[i]))
 	}
-	list = slices.DeleteFunc(list, func(b *body) bool { return b.Func != c.Func }) // as it was before a change
+	list = slices.DeleteFunc(list, func(b *body) bool { return b.Func != c.Func }) // drop the bodies of earlier versions
 	if c.State = b; c.Columns == nil {
 		s.bodies[c.Func.OID] = append(list, b)
 	}
 	return b, nil
 }
 
-// arguments are row i of a call's arguments, as parameters.
+// arguments returns row i of a call's arguments as statement parameters.
 func (b *body) arguments(args []*vector.Vector, i int) []*vector.Vector {
 	var params []*vector.Vector
 	if n := len(b.free); n > 0 {
@@ -122,7 +122,7 @@ func (b *body) arguments(args []*vector.Vector, i int) []*vector.Vector {
 	return params
 }
 
-// inBody is where an SQL function is, for the context of notices.
+// inBody is the position in a SQL function, for the context of notices.
 type inBody struct {
 	name      string
 	statement int
@@ -132,7 +132,7 @@ func (p *inBody) Where() string {
 	return fmt.Sprintf("SQL function \"%s\" statement %d", p.name, p.statement)
 }
 
-// enter says that a function runs, until Leave.
+// enter pushes a function's context line. The caller must call Leave.
 func (s *Stack) enter(b *body) *inBody {
 	at := &inBody{b.Func.Name, len(b.statements)}
 	s.Enter(at)
@@ -146,7 +146,7 @@ func (s *Stack) start(b *body, at *inBody, params []*vector.Vector) (Query, erro
 		q, err := p.Start(params)
 		if err != nil {
 			if pgerr.Is(err, pgerr.FeatureNotSupported) {
-				i = -1 // PostgreSQL looks at all of them before it runs one
+				i = -1 // PostgreSQL checks all statements before it runs one
 			}
 			return nil, s.in(b, i+1, err)
 		}
@@ -177,7 +177,7 @@ func (b *body) resultFields(q Query) []types.Field {
 	return fields
 }
 
-// in says in which statement of which function an error came up; 0 is none.
+// in adds the function and the number of the failing statement to an error's context. Number 0 means no particular statement.
 func (s *Stack) in(b *body, statement int, err error) error {
 	if err == nil {
 		return nil
@@ -199,8 +199,8 @@ type rows struct {
 	next   func(limit int, out func(*vector.Batch) error) error
 }
 
-// bodyRows starts an SQL function that returns a set. Its last statement runs as the rows are asked for,
-// unless it changes something or the function is to run as somebody else.
+// bodyRows starts a set-returning SQL function. Its last statement is evaluated lazily, unless it writes or the function runs
+// under another role or other settings.
 func (s *Stack) bodyRows(caller Caller, c *function.Call, args []*vector.Vector) (function.Rows, error) {
 	b, err := s.body(c)
 	if err != nil {
@@ -213,7 +213,7 @@ func (s *Stack) bodyRows(caller Caller, c *function.Call, args []*vector.Vector)
 		return nil, err
 	}
 	set := &rows{body: b, typeOf: s.session.Env().Format.Names.TypeByOID}
-	void := b.Return == types.VoidType // then it has no rows, whatever the statement gives
+	void := b.Return == types.VoidType // a void function returns no rows, whatever the statement does
 	if !q.Writes() && !c.Func.Definer && c.Func.Config == nil && !s.confined && !void {
 		caller.AtEnd(c, q.Close)
 		set.next = func(limit int, out func(*vector.Batch) error) error {

@@ -10,10 +10,10 @@ import (
 	"datapunk/types/vector"
 )
 
-// Triggers is how many triggers are under way.
+// Triggers returns the nesting depth of triggers.
 func (s *Stack) Triggers() int { return s.triggers }
 
-// EnterTrigger counts one more, until LeaveTrigger.
+// EnterTrigger increments the trigger depth, until LeaveTrigger is called.
 func (s *Stack) EnterTrigger() { s.triggers++ }
 
 // LeaveTrigger undoes EnterTrigger.
@@ -36,7 +36,7 @@ func (s *Stack) Fire(fn *function.Func, f *op.Firing, t *procedure.Trigger) (row
 	return row, err
 }
 
-// FireKernel runs a trigger's function that an extension has.
+// FireKernel runs a trigger function that is implemented in Go.
 func (s *Stack) FireKernel(fn *function.Func, env *function.Env, f *function.Firing) (row []*vector.Vector, err error) {
 	err = s.trigger(fn, func() error {
 		row, err = fn.Impl.Fire(env, f)
@@ -65,7 +65,7 @@ func (s *Stack) Announce(fn *function.Func, trigger types.OID, event, tag string
 	})
 }
 
-// Transitions are the functions that give the transition tables of the trigger that runs, by their names.
+// Transitions returns the functions that scan the running trigger's transition tables, by table name.
 func (s *Stack) Transitions() map[string]*function.Func {
 	if s.transitions == nil {
 		return nil
@@ -73,14 +73,14 @@ func (s *Stack) Transitions() map[string]*function.Func {
 	return s.transitions.functions
 }
 
-// transitions are the transition tables that a trigger's function reads, by name, with the
-// functions that give their rows. A plan may be kept for the next call, whose rows are others.
+// transitions has a trigger's transition tables by name, and the functions that scan them. A plan may be cached for the next
+// firing, which has other rows.
 type transitions struct {
 	rows      map[string]*spill.Rows
 	functions map[string]*function.Func
 }
 
-// transitionsOf are those of a firing, nil if it has none.
+// transitionsOf returns the transition tables of a firing, or nil if it has none.
 func (s *Stack) transitionsOf(f *op.Firing, row *types.Type) *transitions {
 	if f.OldRows == nil && f.NewRows == nil {
 		return nil
