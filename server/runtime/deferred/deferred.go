@@ -20,7 +20,7 @@ import (
 	"datapunk/types"
 )
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	// Space returns a new memory and temporary file budget, which the caller closes.
