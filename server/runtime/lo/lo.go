@@ -44,7 +44,7 @@ func (l *Descriptors) Release(depth int) {
 	}
 }
 
-// openObject is a large object that is open; its descriptor is its place in Descriptors.open.
+// openObject is an open large object. Its descriptor is its index in Descriptors.open.
 type openObject struct {
 	oid types.OID
 	// view is the snapshot of a read-only descriptor. A writable one has none and reads the latest committed data.
@@ -59,7 +59,7 @@ const (
 	openRead  = 0x40000
 )
 
-// maxLargeRead is how many bytes of an object fit into one value.
+// maxLargeRead is the maximum number of bytes that fit into one value.
 const maxLargeRead = 1<<30 - 5
 
 // shortRead is the largest read that skips the size check.
