@@ -24,7 +24,7 @@ type reserved struct {
 	refilled    chan struct{} // not nil while a session reserves the next block, which may wait for another node
 }
 
-// rowBlock is how many row numbers a cell update reserves.
+// rowBlock is the number of row numbers that one cell update reserves.
 const rowBlock = 4096
 
 // Retain discards the storages that are not among those listed.
