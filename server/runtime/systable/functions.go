@@ -24,7 +24,7 @@ type Functions struct {
 	Backups       *admin.Backups // nil in offline tools
 }
 
-// List gives the rows of a set-returning function.
+// List returns the rows of a set-returning function.
 func (x Functions) List(env *Env, source string, arg any) ([][]any, error) {
 	switch source {
 	case "pg_event_trigger_ddl_commands", "pg_event_trigger_dropped_objects", "pg_event_trigger_table_rewrite_oid", "pg_event_trigger_table_rewrite_reason":

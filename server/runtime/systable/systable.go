@@ -30,7 +30,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	Calls            *call.Stack
@@ -107,7 +107,7 @@ func (t Tables) listed() catalog.Snapshot {
 	return t.env.ListedCatalog(t.snapshot)
 }
 
-// Rows gives a whole table.
+// Rows returns a whole table.
 func (t Tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.Batch, error) {
 	if rel.Kind == desc.SequenceKind {
 		return t.sequence(rel)
