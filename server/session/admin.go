@@ -97,8 +97,8 @@ type pastReader struct{ *Session }
 
 func (r pastReader) Catalog() (catalog.Snapshot, error) { return r.snapshot() }
 
-// openReader opens a session of the superuser on a database of a node, to read what it has. It needs no room for a client,
-// and takes no settings of roles and databases.
+// openReader opens a superuser session that only reads a database. It does not count towards the connection limits, and ignores
+// the settings of roles and databases.
 func (e *Engine) openReader(database types.OID, at kv.Timestamp, searchPath string) (admin.Reader, error) {
 	shared, err := e.Catalog.Latest(0)
 	if err != nil {

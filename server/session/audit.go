@@ -24,7 +24,7 @@ type queryAudit struct {
 	done    func(rows int64) error
 }
 
-// auditor returns who observes what the session is about to run, or nil.
+// auditor returns the auditor for what the session is about to run, or nil.
 func (s *Session) auditor() ext.Auditor {
 	a := s.current().hooks.Auditor
 	if a == nil || s.engine.dryRun != nil || s.calls.Depth() == 0 && s.scripts.RunsServerScript() {
@@ -36,7 +36,7 @@ func (s *Session) auditor() ext.Auditor {
 	return a
 }
 
-// auditStatement begins a client's statement.
+// auditStatement reports the start of a client's statement to the auditor. end reports its end.
 func (s *Session) auditStatement(a ext.Auditor, text string, lifted bool) (end func()) {
 	text = auditing.Terminated(text, s.log.sql)
 	leave := s.extensions().audit.Enter(&s.envs.audit, auditing.Frame{Text: text, Parameterized: lifted})
@@ -153,7 +153,8 @@ func (x extSession) Log(severity, text string, toClient bool) {
 	}
 }
 
-// logWithoutConnection names the client of a session that serves one, as those of the data API do.
+// logWithoutConnection logs a message for a session without a wire connection. It includes the client's address if there is
+// one, as for the data API.
 func (s *Session) logWithoutConnection(text string) {
 	address := s.backend.Status().Client
 	if !address.IsValid() || s.engine.WriteLog == nil {

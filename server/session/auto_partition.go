@@ -35,7 +35,7 @@ func (s *Session) createPartitionApart(ctx context.Context, table types.OID, key
 	return s.engine.CommitPartition(ctx, partitions.Request{Database: s.env.Database.Name, Table: table, Key: key}) == nil
 }
 
-// CommitPartition creates one in a session of its own.
+// CommitPartition creates an automatic partition in a separate session, and commits it.
 func (e *Engine) CommitPartition(ctx context.Context, r partitions.Request) error {
 	return ext.WithSession(ctx, e.Host, ext.Login{Database: r.Database, Application: "automatic partition"}, func(x ext.Session) error {
 		return partitions.Create(x.Context(), &x.(extSession).s.envs.partitions, r.Table, r.Key)

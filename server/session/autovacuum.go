@@ -59,10 +59,10 @@ func (s *Session) runUpkeep(ctx context.Context, query string, run func(context.
 	return err
 }
 
-// giveWayPoll is how often, in ms, an autovacuum worker looks for users who wait for it.
+// giveWayPoll is the interval, in ms, at which an autovacuum worker checks whether it blocks a user.
 const giveWayPoll = 100
 
-// giveWay cancels a statement once it keeps a user waiting, until stop is called.
+// giveWay cancels a statement as soon as it blocks a user. The returned function stops the watch.
 func (s *Session) giveWay(y kv.Yielder, statement *interrupt.Context) (stop func()) {
 	var mu sync.Mutex
 	var stopTimer func() bool // nil after stop

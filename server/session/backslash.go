@@ -8,10 +8,10 @@ import (
 	"datapunk/sql/parser"
 )
 
-// A session that has standard_conforming_strings off writes and reads strings in the old way. Its texts are respelled here, as
-// they come in and go out.
+// With standard_conforming_strings off, backslashes in ordinary string literals are escapes. This file converts such a
+// session's texts to the standard syntax.
 
-// conformed is a client's text in the standard spelling.
+// conformed rewrites a client's text to standard-conforming string syntax.
 func (s *Session) conformed(sql string) (_ string, err error) {
 	if !s.current().conforming {
 		var warnings []*pgerr.Error

@@ -17,9 +17,9 @@ import (
 
 type sinceKey struct{}
 
-// filled says when the relations of a catalog got their storages.
+// filled summarizes when the relations of a catalog got their current storages (desc.Relation.Since).
 type filled struct {
-	newest, newestCopy uint64 // the greatest Since of all, and of copied
+	newest, newestCopy uint64 // the greatest Since of all relations, and of those in copied
 	copied             []*desc.Relation
 }
 
@@ -36,9 +36,8 @@ func filledIn(snapshot catalog.Snapshot) *filled {
 	}).(*filled)
 }
 
-// behind is the snapshot of a transaction that keeps one from before some table or index
-// was filled (desc.Relation.Since), for which other plans are needed than for all others;
-// 0 if it is not so old.
+// behind returns the transaction's snapshot timestamp if it predates the current storage of some table or index
+// (desc.Relation.Since), and otherwise 0. Such a transaction needs different plans from all others.
 func (s *Session) behind(snapshot catalog.Snapshot) uint64 {
 	if s.env.Txn == nil || s.newest {
 		return 0
@@ -64,7 +63,8 @@ func (s *Session) behind(snapshot catalog.Snapshot) uint64 {
 	return 0
 }
 
-// borrowedBehind is behind for a function that reads its caller's snapshot. No lock keeps compression from outdating that.
+// borrowedBehind is the READ COMMITTED case, for a function that uses its caller's snapshot. Compression can outdate that
+// snapshot, since no lock prevents it.
 func (s *Session) borrowedBehind(snapshot catalog.Snapshot) uint64 {
 	if s.calls.Borrows() && s.env.CatalogChanges == nil {
 		if newest := filledIn(snapshot).newestCopy; newest != 0 {
@@ -79,7 +79,7 @@ func (s *Session) borrowedBehind(snapshot catalog.Snapshot) uint64 {
 // errCompressed says that a table was compressed between planning a statement and taking its snapshot. Most callers plan again.
 var errCompressed = fmt.Errorf("session: table was compressed: %w", kv.ErrWriteConflict)
 
-// scans reports whether a plan has a scan of a table for which is holds.
+// scans reports whether a plan scans a table for which the predicate holds.
 func scans(p *plan.Plan, is func(*desc.Relation) bool) (found bool) {
 	for _, root := range p.Trees() {
 		plan.Walk(root, func(n plan.Node) {
@@ -90,8 +90,8 @@ func scans(p *plan.Plan, is func(*desc.Relation) bool) (found bool) {
 	return found
 }
 
-// followCompression returns what an execution reads instead of its new view. Compression does not wait for readers, so
-// their catalog or their snapshot may be older than it.
+// followCompression returns the view that an execution must read instead of its new one. Compression does not wait for readers,
+// so their catalog or snapshot may predate it.
 func (x *execution) followCompression(ctx context.Context, view kv.View) (kv.View, error) {
 	s := x.session
 	if !s.engine.Catalog.IsLatest(x.catalog) && s.kind != login.FragmentWorker {
@@ -137,7 +137,8 @@ func (x *execution) locksRows() bool {
 	return slices.ContainsFunc(x.plan.Uses, func(u logical.Use) bool { return u.Mode > uint8(kv.AccessShare) })
 }
 
-// keptSnapshot is the moment that a transaction reads which keeps its snapshot. It takes the snapshot if there is none yet.
+// keptSnapshot returns the snapshot timestamp of a transaction above READ COMMITTED. It takes the snapshot if there is none
+// yet.
 func (s *Session) keptSnapshot() uint64 {
 	ctx := s.engine.Context
 	if i := s.mu.running; i != nil && s.engine.Placement().Has(uint32(s.env.Database.OID)) { // it may wait for other nodes
@@ -145,13 +146,13 @@ func (s *Session) keptSnapshot() uint64 {
 	}
 	view, err := s.env.Txn.View(ctx)
 	if err != nil {
-		return math.MaxUint64 // the statement's own view will tell
+		return math.MaxUint64 // the statement will report the error when it opens its view
 	}
 	defer view.Close()
 	return uint64(view.Snapshot())
 }
 
-// withLeaving keeps for a transaction the partitions that its snapshot had, while they are detached concurrently.
+// withLeaving lets a transaction keep seeing the partitions of its snapshot while they are detached concurrently.
 func (s *Session) withLeaving(latest catalog.Snapshot) catalog.Snapshot {
 	if !s.env.Queried || s.env.Txn == nil || s.newest || s.env.Txn.Options().Isolation == kv.ReadCommitted {
 		return latest
@@ -159,7 +160,7 @@ func (s *Session) withLeaving(latest catalog.Snapshot) catalog.Snapshot {
 	return s.engine.Catalog.WithLeaving(latest, s.keptSnapshot)
 }
 
-// writable refuses to lock or change rows that the transaction reads where they are no more.
+// writable refuses to lock or change rows of a table that was rewritten after the transaction's snapshot.
 func (s *Session) writable(snapshot catalog.Snapshot, uses []logical.Use) error {
 	at := s.behind(snapshot)
 	if at != 0 && s.standby.Coordinates {

@@ -11,9 +11,9 @@ import (
 	"datapunk/sql/parser"
 )
 
-// A portal that Bind made gives its rows in parts to Execute, and like a cursor that cannot go back to FETCH and MOVE.
-// A query that changes nothing is read on as they ask. Any other statement runs to its end at the first of them, and its
-// rows are kept.
+// A portal created by Bind returns its rows in parts, either to Execute or, like a forward-only cursor, to FETCH and MOVE. A
+// read-only query runs as far as rows are requested. Any other statement runs to completion at the first request, and its rows
+// are buffered.
 
 // runPortal runs the statement of a portal for up to limit rows.
 func (s *Session) runPortal(ctx context.Context, name string, q *Portal, limit int64) (tag string, suspended bool, err error) {
@@ -56,7 +56,7 @@ func (s *Session) runPortal(ctx context.Context, name string, q *Portal, limit i
 	return result.WithCount(cmp.Or(q.tag, "SELECT 0"), rows), limit > 0 && rows == limit, err
 }
 
-// readable makes a portal one whose rows can be read in parts.
+// readable gives a portal a cursor, so that its rows can be read in parts.
 func (s *Session) readable(ctx context.Context, name string, q *Portal) error {
 	node, c := q.prepared.statement.Node, &cursor.Declared{Options: cursor.NoScroll, Made: s.env.StatementTime}
 	switch {

@@ -9,7 +9,7 @@ import (
 	"datapunk/types"
 )
 
-// finishStatement does what was left to the end of the statement.
+// finishStatement runs the checks and AFTER triggers that were queued for the end of the statement.
 func (s *Session) finishStatement() error {
 	if err := s.checks.EndStatement(); err != nil || s.calls.Depth() > 0 {
 		return err
@@ -17,7 +17,7 @@ func (s *Session) finishStatement() error {
 	return s.extensions().audit.ReportRemaining()
 }
 
-// uses tells whether a query reads or changes a relation.
+// uses reports whether a query reads or changes a relation.
 func (x *execution) uses(oid types.OID) bool {
 	is := func(u logical.Use) bool { return u.Relation == oid }
 	return slices.ContainsFunc(x.plan.Uses, is) || slices.ContainsFunc(x.parts, is) || x.entered.Entered(oid)

@@ -58,7 +58,7 @@ func (s *Session) coordinated() *shard.Txn {
 	return nil
 }
 
-// checkLease precedes a use of the catalog.
+// checkLease verifies that a coordinating follower may still use its catalog. It is called before each use.
 func (s *Session) checkLease() error {
 	t := s.coordinated()
 	if t == nil || s.failed {

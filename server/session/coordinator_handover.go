@@ -19,17 +19,17 @@ import (
 // When a statement on a follower meets shard.ErrNeedsLeader, it is undone, the session moves to the meta leader with its open
 // transaction, and the statement runs again there (decision 081).
 
-// handoverState is a session's part in that.
+// handoverState is a session's state for moving to the meta leader.
 type handoverState struct {
 	armed   bool  // the running statement may cause a move
-	cause   error // that it has met
+	cause   error // the error that requires the move
 	pending bool  // a move was refused, and is tried again before the next transaction
 	skip    int   // statements of the next simple query that the follower has run
 	// statements are the prepared ones from before the running statement, if that has changed them.
 	statements map[string]*Prepared
 }
 
-// saveStatements precedes PREPARE and DEALLOCATE, which no rollback undoes.
+// saveStatements saves the prepared statements before PREPARE or DEALLOCATE, which a rollback does not undo.
 func (s *Session) saveStatements() {
 	if h := &s.handover; h.armed && h.statements == nil {
 		h.statements = maps.Clone(s.statements)
@@ -43,7 +43,7 @@ type restartPoint struct {
 	inTxn, queried                 bool
 	begun                          int64
 	unstarted                      []*Portal
-	snapshot, cursors, openObjects bool // the session holds such
+	snapshot, cursors, openObjects bool // whether the session holds any of these
 	deltas                         []tablestats.Delta
 	sequences                      sequence.Handover
 }

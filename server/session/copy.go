@@ -18,7 +18,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// createdSinceSavepoint tells a table that was created or truncated since the last savepoint.
+// createdSinceSavepoint reports whether a table was created or truncated since the last savepoint.
 func (s *Session) createdSinceSavepoint(rel *desc.Relation) bool {
 	before, err := s.engine.Catalog.Latest(s.env.Database.OID)
 	if n := len(s.savepoints); n > 0 && s.savepoints[n-1].catalog != nil {
@@ -52,13 +52,13 @@ func (s *Session) insertCopied(ctx context.Context, snapshot catalog.Snapshot, p
 	if err := in.Finish(); err != nil {
 		return 0, err
 	}
-	if instead && !filtered { // whatever the triggers say
+	if instead && !filtered { // count the input rows, regardless of the triggers' results
 		return int64(in.Total()), nil
 	}
 	return x.env.Changed, nil
 }
 
-// Files is op.Session's.
+// Files implements op.Session.
 func (o operators) Files(interrupt func() error, x *expr.FileRows, values []*vector.Vector) (format.Table, error) {
 	if s := o.s; x.Function == distsql.Function {
 		return s.distsql().Open(s.active[0].view, x, values[0].Bytes(0), values[1:], s.explained) // see mayDistribute

@@ -12,14 +12,14 @@ import (
 	"datapunk/server/monitor/tablestats"
 )
 
-// recentCounts is how many tables may be written in turn without lengthening the list of counts.
+// recentCounts is the number of recent entries that count searches for one to merge with.
 const recentCounts = 16
 
-// count notes rows that the transaction has written.
+// count records a change in a table's row count.
 func (s *Session) count(more tablestats.Delta) {
 	floor := max(0, len(s.counts)-recentCounts)
 	if k := len(s.savepoints); k > 0 {
-		floor = max(floor, s.savepoints[k-1].counts) // what a savepoint may go back to is not added to
+		floor = max(floor, s.savepoints[k-1].counts) // entries before the savepoint must stay unchanged for a rollback
 	}
 	for i := len(s.counts) - 1; i >= floor; i-- {
 		if c := &s.counts[i]; c.Storage == more.Storage {
@@ -30,12 +30,12 @@ func (s *Session) count(more tablestats.Delta) {
 	s.counts = append(s.counts, more)
 }
 
-// recount joins what was noted since a savepoint that is released with what was before, so that many
-// blocks leave no long list.
+// recount merges the entries since a released savepoint into the earlier ones, so that many subtransactions do not leave a long
+// list.
 func (s *Session) recount(since int) {
 	later := s.counts[since:]
 	s.counts = s.counts[:since]
-	for _, c := range later { // of which count writes over those that were read
+	for _, c := range later { // count overwrites only entries that were already read
 		s.count(c)
 	}
 }
@@ -65,7 +65,7 @@ func (s *Session) recordWrites(ctx context.Context) error {
 	return nil
 }
 
-// RetainStorages forgets the row counts and row numbers of all others.
+// RetainStorages discards the row counts and row numbers of all storages that are not in live.
 func (e *Engine) RetainStorages(live map[uint32]bool) {
 	e.tables.Rows.Retain(live)
 	e.rows.Retain(live)

@@ -20,7 +20,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// filling is how the statement runs that fills a table.
+// filling customizes how the statement that populates a new table is run.
 type filling struct {
 	wrap wrapping
 	run  func(*execution) error
@@ -28,7 +28,7 @@ type filling struct {
 	listed catalog.Snapshot
 }
 
-// plainly is the usual way.
+// plainly is the default filling.
 var plainly = filling{run: drain}
 
 // createAs runs CREATE TABLE AS: it makes the table, then inserts the query's rows.
@@ -53,7 +53,7 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 		n = &pg.CreateTableAsStmt{Query: p.statement.Node, Into: n.Into, Objtype: n.Objtype, IfNotExists: n.IfNotExists}
 	}
 	b := s.binder(sql, w.Snapshot(), of.Params, false)
-	b.Inline = n.Objtype != pg.ObjectType_OBJECT_MATVIEW // for what policies need too; a view keeps its query as it is
+	b.Inline = n.Objtype != pg.ObjectType_OBJECT_MATVIEW // also inlines in policies; a materialized view must keep its query as written
 	if b.Routine = rebind.Routine(b.Catalog, of.routine); of.variables != nil {
 		b.Variables = of.variables
 	}

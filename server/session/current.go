@@ -20,8 +20,7 @@ import (
 	"datapunk/server/session/txnmode"
 )
 
-// current are the settings that every statement looks at, read out of the map once for
-// each time that any setting changes.
+// current caches the parsed values of the settings that every statement needs. It is rebuilt when any setting changes.
 type current struct {
 	sets              int
 	statementTimeout  int64 // ms
@@ -33,21 +32,21 @@ type current struct {
 	application       string
 	conforming        bool          // standard_conforming_strings
 	nullEquals        bool          // transform_null_equals
-	options           kv.TxnOptions // of a transaction to begin
-	durability        kv.Durability // of a transaction to commit
+	options           kv.TxnOptions // for new transactions
+	durability        kv.Durability // for commits
 	workMem, hashMem  int64         // bytes
-	limited           bool          // somebody has set work_mem
-	tempFiles         int64         // bytes, below 0: no limit
-	workers, gather   int64         // goroutines that may read for others: of all, and of one scan
+	limited           bool          // work_mem was set explicitly
+	tempFiles         int64         // bytes; negative means no limit
+	workers, gather   int64         // max_parallel_workers and max_parallel_workers_per_gather
 	replica           bool          // session_replication_role
 	unsecured         bool          // row_security is off
 	unmasked          bool          // dynamic masking is off
 	maskByDefault     bool
 	ownCatalog        bool // datapunk.catalog_visibility is own
-	custom            bool // plan_cache_mode asks for a plan for each run
+	custom            bool // plan_cache_mode forces custom plans
 	logging           message.Logging
 	activities        bool // track_activities
-	querySize         int  // bytes of a statement that others see
+	querySize         int  // track_activity_query_size
 	counts            bool // track_counts
 	functions         int  // track_functions: 0 none, 1 those in procedural languages, 2 all
 	noViews           bool // restrict_nonsystem_relation_kind has views

@@ -17,7 +17,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// source is a query as its cursor sees it, or the SQL function that it is a part of (cursor.Source, call.Query).
+// source adapts an execution to cursor.Source and call.Query.
 type source struct{ x *execution }
 
 func (s source) Fetch(limit int64, out cursor.Out) (bool, error) { return s.x.fetch(limit, out) }
@@ -133,7 +133,7 @@ func (s *Session) fetch(ctx context.Context, n *pg.FetchStmt) (string, error) {
 	return word + strconv.FormatInt(rows, 10), err
 }
 
-// move moves the portal's cursor for a statement, whose end ends it too.
+// move moves the portal's cursor under the context of the current statement.
 func (q *Portal) move(ctx context.Context, name string, direction cursor.Direction, count int64, out cursor.Out) (int64, error) {
 	if q.moving {
 		return 0, sqlerror.CannotRun(name)
@@ -147,17 +147,17 @@ func (q *Portal) move(ctx context.Context, name string, direction cursor.Directi
 		return q.cursor.Move(direction, count, out)
 	}
 	return q.cursor.Move(direction, count, func(b *vector.Batch) error {
-		if err := ctx.Err(); err != nil { // kept rows come from no query that would look
+		if err := ctx.Err(); err != nil { // stored rows come from no query that would check the context
 			return err
 		}
 		return out(b)
 	})
 }
 
-// toHold tells a cursor WITH HOLD whose query is still under way.
+// toHold reports whether q is a WITH HOLD cursor that is not materialized yet.
 func (q *Portal) toHold() bool { return q.cursor != nil && q.cursor.Held() && q.run != nil }
 
-// mustHold tells whether there is one.
+// mustHold reports whether the session has a WITH HOLD cursor that is not materialized yet.
 func (s *Session) mustHold() bool {
 	for _, q := range s.portals {
 		if q.toHold() {
@@ -167,8 +167,7 @@ func (s *Session) mustHold() bool {
 	return false
 }
 
-// holdCursors reads what the cursors WITH HOLD have left, since their transaction is
-// about to end.
+// holdCursors materializes the WITH HOLD cursors before their transaction ends.
 func (s *Session) holdCursors(ctx context.Context) error {
 	for name, q := range s.portals {
 		if !q.toHold() {
@@ -185,7 +184,7 @@ func (s *Session) holdCursors(ctx context.Context) error {
 	return nil
 }
 
-// unhold closes the cursors that were held for a commit that did not come about. That of a loop is closed by the loop.
+// unhold closes the cursors that were materialized for a commit that failed. A loop's cursor is left for the loop to close.
 func (s *Session) unhold() {
 	for _, name := range s.held {
 		if q := s.portals[name]; q != nil && q.closable(name) == nil {

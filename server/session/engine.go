@@ -43,7 +43,7 @@ import (
 	"datapunk/types/datetime"
 )
 
-// Engine is what all sessions of a node share.
+// Engine has the state that all sessions of a node share.
 type Engine struct {
 	Context   context.Context // ends with the node
 	DB        kv.DB
@@ -53,32 +53,32 @@ type Engine struct {
 	Now       func() datetime.Timestamp
 	Entropy   io.Reader         // of random(), of UUIDs
 	Aside     func(work func()) // runs what may outlive its statement (function.Env)
-	// Verifier turns a role's password into what the catalog keeps of it, "" if that is as good as none.
+	// Verifier computes the verifier that the catalog stores for a role's password. It returns "" for an empty password.
 	Verifier func(role, password string, iterations int) (string, error)
 	Zone     *datetime.Zone
-	// Configuration is the settings with which sessions begin, nil: the defaults.
+	// Configuration has the initial settings of sessions. nil means the defaults.
 	Configuration *guc.Configuration
-	// Reload reads the configuration again, and whatever else may change while the node runs.
+	// Reload rereads the configuration, and everything else that can change while the node runs.
 	Reload func() error
-	// RotateLog has the log begin other files, and tells whether it is in files.
+	// RotateLog rotates the server log, and reports whether that is written to files.
 	RotateLog func() bool
 	// WriteLog writes a line to the server log.
 	WriteLog func(*serverlog.Line)
-	// Memory is the node's account, Temporary where its temporary files lie.
+	// Memory is the node's memory account, and Temporary its directory of temporary files.
 	Memory    *budget.Account
 	Temporary *spill.Directory
 	Overtaken op.Overtaken
-	// SpillRows, if not 0, is how many rows an operator may hold, for tests.
+	// SpillRows, if not 0, forces operators to spill after that many rows. It is for tests.
 	SpillRows int
 	Start     datetime.Timestamp
 	// PIDs counts the sessions of the process.
 	PIDs *atomic.Int32
 	// Cores is how many goroutines can run at once.
 	Cores atomic.Int64
-	// Parts, if not 0, is into how many parts everything goes that several goroutines may do, for tests.
+	// Parts, if not 0, forces parallel work to be split into that many parts. It is for tests.
 	Parts int
 
-	// These are nil on a node that is only looked at.
+	// These are nil on a node that is only inspected.
 	Cluster   admin.Cluster
 	Host      ext.Host
 	Backups   *admin.Backups
@@ -99,7 +99,7 @@ type Engine struct {
 	load        loadcontrol.Controller
 	plans       plancache.Cache[sharedStatement]
 
-	dryRun  *simulate.Run // set in the private engine of one
+	dryRun  *simulate.Run // set only in the private engine of a dry run
 	role    role
 	writers parallel.WriteLoad
 	rows    sequence.RowNumbers
@@ -116,7 +116,7 @@ type Engine struct {
 	}
 }
 
-// Provider are what the transaction's statements are planned by.
+// statistics returns the table statistics by which the transaction's statements are planned.
 func (s *Session) statistics(snapshot catalog.Snapshot) tablestats.Provider {
 	return s.engine.tables.Provider(snapshot, s.counts)
 }
@@ -145,7 +145,7 @@ func (e *Engine) Init() *Engine {
 // Setting returns the node's value of a setting.
 func (e *Engine) Setting(name string) string { return e.Configuration.Setting(name) }
 
-// sessionBytes is about what a session takes that keeps the operators of a few cached plans.
+// sessionBytes is the approximate memory of a session that keeps the operators of a few cached plans.
 const sessionBytes = 128 << 10
 
 // crowded reports whether sessions are so many that they have to build their operators for each execution, to save memory.

@@ -23,11 +23,11 @@ import (
 	"datapunk/types/vector"
 )
 
-// explaining is one EXPLAIN.
+// explaining is the state of one EXPLAIN statement.
 type explaining struct {
 	s *Session
 	explaincmd.Output
-	wrong     error // of the options; what is wrong with the statement itself is said first
+	wrong     error // an error in the options; errors in the statement itself take precedence
 	answer    client.Column
 	measures  *explaincmd.Instrumentation
 	wrap      wrapping
@@ -65,7 +65,7 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 	return e.Send(s.results, e.answer)
 }
 
-// executed gives the statement that an EXECUTE names and binds its parameters. Any other statement it gives as it is.
+// executed resolves an EXECUTE to its prepared statement, and binds the parameters. It returns any other statement unchanged.
 func (s *Session) executed(ctx context.Context, sql string, node *pg.Node) (string, *pg.Node, error) {
 	n := node.GetExecuteStmt()
 	if n == nil {
@@ -83,14 +83,14 @@ func (s *Session) executed(ctx context.Context, sql string, node *pg.Node) (stri
 func (e *explaining) createAs(ctx context.Context, sql string, n *pg.CreateTableAsStmt) error {
 	shown, around := false, e.s.bound
 	tag, err := e.s.createAs(ctx, sql, n, filling{wrap: e.wrap, run: func(x *execution) error {
-		filled := *x.plan // the rows go to the table as they would to a client
+		filled := *x.plan // show only the query's plan, as if its rows went to a client
 		filled.Root, filled.Command, shown = x.plan.Root.Inputs()[0], logical.Select, true
 		return e.show(x, &filled, true)
 	}})
 	switch {
 	case err != nil || shown:
 		return err
-	case !n.Into.SkipData: // the table was there
+	case !n.Into.SkipData: // the table already existed
 		e.AddUtility(tag)
 		return nil
 	}
@@ -126,7 +126,7 @@ func (e *explaining) unfilled(ctx context.Context, sql string, n *pg.CreateTable
 	return e.query(ctx, sql, node, false)
 }
 
-// query explains what names no other statement and makes no table.
+// query explains any statement other than EXECUTE and CREATE TABLE AS.
 func (e *explaining) query(ctx context.Context, sql string, node *pg.Node, runs bool) error {
 	of, params := e.s.takeBound()
 	if n := node.GetDeclareCursorStmt(); n != nil {
@@ -160,7 +160,7 @@ func (e *explaining) query(ctx context.Context, sql string, node *pg.Node, runs 
 	}
 	var rules ruled
 	if x.ruled != nil {
-		rules, x.ruled = *x.ruled, nil // what comes after it is shown, not just run
+		rules, x.ruled = *x.ruled, nil // the rules' actions must be explained, not just run
 	}
 	if !rules.replaced {
 		if err := e.show(x, x.plan, runs); err != nil {
@@ -197,7 +197,7 @@ func (e *explaining) follow(ctx context.Context, of *Prepared, snapshot catalog.
 	return nil
 }
 
-// show adds p to the answer, which is a query's plan or a part of it. The query runs first if it is to.
+// show adds p, which is a query's plan or a part of it, to the output. If runs is set, it runs the query first.
 func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 	e.EndPlanning()
 	if err := x.startAudit(!runs); err != nil {

@@ -27,7 +27,7 @@ func (s *Session) runPart(text string, st *parser.Statement) error {
 	return r.Close(err)
 }
 
-// installed tells whether the database has an extension.
+// installed reports whether the database has an extension.
 func (s *Session) installed(extension string) bool {
 	snapshot, err := s.snapshot()
 	return err == nil && snapshot.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) != nil

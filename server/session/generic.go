@@ -10,13 +10,13 @@ import (
 	"datapunk/types/vector"
 )
 
-// generic plans a statement for any values. It keeps the plan, unless those for the values are better.
+// generic builds a generic plan for a statement, and caches it unless the custom plans are better.
 func (s *Session) generic(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector) error {
 	defer s.recordReads().end()
 	blind := p.trial()
 	blind.anyValues = true
 	x, err := s.prepareIn(ctx, blind, node, params)
-	// Only the values tell which index ON CONFLICT means, or keep the plan below datapunk.max_plan_cost.
+	// The parameter values may be needed to infer the index of ON CONFLICT, or to stay below datapunk.max_plan_cost.
 	if pgerr.Is(err, pgerr.InvalidColumnReference) || pgerr.Is(err, pgerr.ConfigurationLimitExceeded) {
 		p.customs.Refused = true
 		return nil

@@ -60,7 +60,7 @@ func (x *execution) observeNested(p *Prepared) {
 	}
 }
 
-// timePlanning is untilStill, timed for the hooks.
+// timePlanning calls retryUntilStable, and measures the time for the hooks.
 func (s *Session) timePlanning(prepare func() (*execution, error)) (*execution, error) {
 	if s.current().hooks.Kinds == 0 {
 		return untilStill(prepare)

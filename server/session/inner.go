@@ -14,8 +14,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// analyzeUtility finds the parameter types and result columns of what is no query. The
-// columns must be known here: the extended protocol tells them before the statement runs.
+// analyzeUtility determines the parameter types and result columns of a utility statement. The extended protocol describes the
+// columns before the statement runs.
 func (s *Session) analyzeUtility(p *Prepared, declared []types.OID) error {
 	node := stmt.SelectInto(p.statement.Node)
 	if node != p.statement.Node {
@@ -41,7 +41,8 @@ func (s *Session) analyzeUtility(p *Prepared, declared []types.OID) error {
 	return nil
 }
 
-// borrowColumns gives FETCH and EXECUTE the columns of what they name. That may be made, or made anew, after they are prepared.
+// borrowColumns gives FETCH and EXECUTE the columns of their cursor or prepared statement. That may be created or replaced
+// after they are prepared.
 func (s *Session) borrowColumns(p *Prepared) {
 	if p.statement == nil {
 		return
@@ -82,15 +83,15 @@ func (s *Session) analyzeCall(p *Prepared, n *pg.CallStmt, declared []types.OID)
 	return nil
 }
 
-// bind lets the query in a statement name what is around it: the parameters or variables of a function.
+// bind makes the parameters or variables of the enclosing function visible to the query within a utility statement.
 func (s *Session) bind(node *pg.Node, around *Prepared, params []*vector.Vector) {
 	if s.bound = nil; stmt.InnerQuery(node) != nil || node.GetSelectStmt() != nil || node.GetCallStmt() != nil {
 		s.bound = &Portal{prepared: around, params: params}
 	}
 }
 
-// takeBound gives what the query in the statement that begins may name, once, since what it runs within has its own:
-// the parameters that Bind gave it, or those and the variables of the function around it.
+// takeBound returns the parameters and variables that are visible to the query within the starting utility statement: those
+// from Bind, or of the enclosing function. It clears them, since nested statements have their own.
 func (s *Session) takeBound() (*Prepared, []*vector.Vector) {
 	q := s.bound
 	if s.bound = nil; q == nil {

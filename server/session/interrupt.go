@@ -11,7 +11,8 @@ import (
 	"datapunk/sql/parser"
 )
 
-// Resume lets a statement go on whose cancel or timeout a handler has caught. What ends the session still holds.
+// Resume continues a statement after an exception handler has caught its cancellation or timeout. A termination of the session
+// stays in effect.
 func (l language) Resume() {
 	s, i := l.s, l.s.interrupt
 	s.mu.Lock()
@@ -26,7 +27,7 @@ func (l language) Resume() {
 	i.Resume()
 }
 
-// statementContext gives the context for a statement, a new one after a cancel.
+// statementContext returns the context for a statement. It reuses the previous one unless that was cancelled.
 func (s *Session) statementContext(parent context.Context) *interrupt.Context {
 	if !s.interrupt.Below(parent) || s.interrupt.Err() != nil {
 		s.interrupt.Close()
@@ -35,7 +36,7 @@ func (s *Session) statementContext(parent context.Context) *interrupt.Context {
 	return s.interrupt
 }
 
-// parseFirst parses the text of a simple query. For a long one that is a step by itself, which can be cancelled and runs into the timeout.
+// parseFirst parses the text of a simple query. Parsing a long text can be cancelled, and is subject to statement_timeout.
 func (s *Session) parseFirst(ctx context.Context, sql string) (list []parser.Statement, err error) {
 	if len(sql) < parser.Slow {
 		return s.parse(sql)
@@ -66,7 +67,7 @@ func (s *Session) interruptibly(ctx context.Context, run func(context.Context) e
 	return run(i)
 }
 
-// limit starts statement_timeout.
+// limit starts the timer of statement_timeout.
 func (s *Session) limit(i *interrupt.Context) (stop func()) {
 	ms := s.current().statementTimeout
 	if ms <= 0 {
@@ -76,7 +77,7 @@ func (s *Session) limit(i *interrupt.Context) (stop func()) {
 	inTime := s.engine.after(ms, expire)
 	i.StopTimeout = sync.OnceFunc(func() {
 		i.StopTimeout = nil
-		if !inTime() { // the timer's goroutine may be late, and the next statement is not to get the context that it will cancel
+		if !inTime() { // the timer may fire late, and must not cancel the context of the next statement
 			expire()
 		}
 	})

@@ -24,7 +24,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// language is the session as routines see it (call.Session).
+// language adapts a Session to call.Session, for routines.
 type language struct{ s *Session }
 
 func (l language) Space() *spill.Space { return l.s.space() }
@@ -67,7 +67,7 @@ func (l language) Enter(c procedure.Context) procedure.Context { return l.s.call
 func (l language) Leave()                                      { l.s.calls.Leave() }
 func (l language) Around() string                              { return l.s.calls.Around() }
 
-// Within runs something in a subtransaction.
+// Within calls run in a subtransaction.
 func (l language) Within(run func() error) error {
 	s := l.s
 	s.mark("")
@@ -78,7 +78,7 @@ func (l language) Within(run func() error) error {
 		s.release(at)
 		return nil
 	}
-	err = l.Error(err) // as things are now
+	err = l.Error(err) // before the rollback changes the state
 	s.calls.BackTo(calls)
 	s.checks.Immediate = atEnd
 	if e := s.backTo(at); e != nil {
@@ -127,7 +127,7 @@ func (l language) End(rollback, chain bool) error {
 	return nil
 }
 
-// Statement makes SQL of a function ready.
+// Statement prepares a SQL statement of a function.
 func (l language) Statement(sql string, node *pg.Node, vars procedure.Variables) procedure.Statement {
 	return &inner{s: l.s, p: &Prepared{sql: sql, statement: &parser.Statement{Node: node, Text: sql}, variables: vars}}
 }
@@ -136,10 +136,10 @@ func (l language) Statement(sql string, node *pg.Node, vars procedure.Variables)
 type inner struct {
 	s     *Session
 	p     *Prepared
-	named *Prepared // the same as the query of a cursor that has a name, which is planned for its first rows
+	named *Prepared // a variant of p for a named cursor, which is planned for its first rows
 }
 
-// executed is the query that an EXECUTE stands for, with its parameters. Any other statement stands for itself.
+// executed resolves an EXECUTE to its prepared query and parameters. It returns any other statement unchanged.
 func (i *inner) executed(params []*vector.Vector) (*inner, []*vector.Vector, error) {
 	n := i.p.statement.Node.GetExecuteStmt()
 	if n == nil || i.s.calls.Steady() {
@@ -155,7 +155,7 @@ func (i *inner) executed(params []*vector.Vector) (*inner, []*vector.Vector, err
 	return &inner{s: i.s, p: &Prepared{sql: p.sql, statement: p.statement, reading: p.reading}}, values, nil
 }
 
-// Start runs a statement; a query gives its rows as they are fetched.
+// Start runs a statement. A query produces its rows as they are fetched.
 func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
 	i, params, err := i.executed(params)
 	if err != nil {
@@ -186,7 +186,7 @@ func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
 	return step, nil
 }
 
-// utility runs a statement that is no query.
+// utility runs a utility statement.
 func (i *inner) utility(step *step, params []*vector.Vector) error {
 	s, node := i.s, i.p.statement.Node
 	if s.calls.Steady() {
@@ -209,20 +209,19 @@ func (i *inner) utility(step *step, params []*vector.Vector) error {
 	return err
 }
 
-// step is a statement of a function under way (procedure.Running). What it leaves to its end is
-// done when it is closed, and not at the end of the statement that calls the function.
+// step is a running statement of a function (procedure.Running). Its end-of-statement checks and triggers run when it is
+// closed, rather than at the end of the calling statement.
 type step struct {
 	s      *Session
 	x      *execution      // of a query
 	called *callcmd.Result // of CALL
-	kept   *result.Buffer  // of what is no query
+	kept   *result.Buffer  // the rows of a utility statement
 	rows   int64
-	atEnd  agenda.Queue // of the statement around
+	atEnd  agenda.Queue // the queue of the enclosing statement
 	levels map[tableEvent]*op.Level
 }
 
-// described are the columns of a query with their own types: clients are told of domains by
-// their base types.
+// described returns the columns of a query with their exact types. Clients instead see a domain as its base type.
 func (x *execution) described() []types.Field {
 	if x.columns != nil && x.fields == nil {
 		x.fields = []types.Field{}
@@ -281,7 +280,7 @@ func (t *step) Kind() procedure.Kind {
 	return procedure.Reads
 }
 
-// Outputs are those of a procedure that was called.
+// Outputs returns the output parameters of a CALL.
 func (t *step) Outputs() []procedure.Output {
 	if t.called == nil {
 		return nil
@@ -304,7 +303,7 @@ func (t *step) Close(err error) error {
 	return err
 }
 
-// Open opens a cursor. One without a name is of a loop or has one made up.
+// Open opens a cursor. Without a name, it either belongs to a loop or gets a generated name.
 func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedure.Cursor, error) {
 	i, params, err := i.executed(params)
 	if err != nil {
@@ -351,7 +350,7 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	}
 	c.Open(source{x})
 	name = s.portalName(name)
-	x.env.Params = slices.Clone(x.env.Params) // as they are now
+	x.env.Params = slices.Clone(x.env.Params) // copy the current values
 	for i, v := range x.env.Params {
 		x.env.Params[i] = vector.NewConst(v, 0)
 	}
@@ -360,7 +359,7 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	return &opened{s, name, q, x.described()}, nil
 }
 
-// portalName is a cursor's name, made up if it has none.
+// portalName returns name, or generates a unique name if that is empty or taken.
 func (s *Session) portalName(name string) string {
 	for name == "" || s.portals[name] != nil {
 		s.unnamed++
@@ -369,7 +368,7 @@ func (s *Session) portalName(name string) string {
 	return name
 }
 
-// openKept opens a cursor on the rows of what is no query, such as EXPLAIN.
+// openKept opens a cursor on the buffered rows of a utility statement, such as EXPLAIN.
 func (i *inner) openKept(name string, params []*vector.Vector) (procedure.Cursor, error) {
 	s := i.s
 	r, err := i.Start(params)
@@ -391,7 +390,7 @@ func (i *inner) openKept(name string, params []*vector.Vector) (procedure.Cursor
 	return &opened{s, name, q, result.Fields(q.prepared.Columns)}, nil
 }
 
-// opened is a cursor as a function has it.
+// opened is a function's handle of an open cursor (procedure.Cursor).
 type opened struct {
 	s       *Session
 	name    string

@@ -23,34 +23,33 @@ import (
 	"datapunk/types/vector"
 )
 
-// A simple-protocol statement is parsed and planned once for all the literals it comes
-// with, as if they were parameters, if the plan does not depend on them: rows found by
-// a unique key, a few rows of any other, and plain INSERT. Literals on which it does
-// depend, such as those of LIMIT, stay: each of their values has a plan of its own.
-// Those that stay and keep changing get a second chance (lifted_adaptive.go).
+// Auto-parameterization: the literals of a simple query are replaced by parameters ("lifted"), so that the statement is parsed
+// and planned once for all their values. This applies if the plan does not depend on the values: lookups by a unique key,
+// lookups of a few rows by another key, and plain INSERT. Literals that affect the plan, such as that of LIMIT, stay constants,
+// and each of their values gets its own plan. If those keep changing, autoparam_adaptive.go reconsiders them.
 
-// lifts are the statements of a session by their text without literals.
+// lifts is a session's statement cache. Simple queries are keyed by their text without literals.
 type lifts struct {
 	scratch parser.Lifted
 	known   map[string]*lift
-	blocks  map[string][]parser.Statement // BEGIN, COMMIT and their kin, parsed
+	blocks  map[string][]parser.Statement // parsed transaction control statements
 	parsed  map[parsedKey]*Prepared       // unnamed statements of the extended protocol
-	own     map[ownKey]*Prepared          // the server's own, behind those of clients
-	// learning: a statement is prepared before it runs. momentary: there were notices, or values such as 'today',
-	// which belong to each run.
+	own     map[ownKey]*Prepared          // internal statements, such as those of foreign keys
+	// learning is set while a statement is analyzed for the cache. momentary is set if that analysis raised notices or read a
+	// value such as 'today', so that it is valid for only one run.
 	learning, momentary bool
-	// rested are the plans whose executions are kept, next the place of the one that goes next.
+	// rested is a ring of the plans whose executions are kept for reuse, and next is the index to replace next.
 	rested [mostRested]*cachedPlan
 	next   int
 	counts planCounts
 	reads  *store.Reads // of the innermost recording, or nil
 }
 
-// mostRested is how many executions of joins and their kin a session keeps for statements that it has lifted. Each has
-// memory for batches of rows, which a plan does not.
+// mostRested limits the executions of complex plans, such as joins, that a session keeps for auto-parameterized statements.
+// Unlike a plan, an execution holds memory for batches.
 const mostRested = 16
 
-// rest makes room for the execution of a plan.
+// rest adds a plan to the ring, and evicts the execution of the oldest one.
 func (l *lifts) rest(k *cachedPlan) {
 	if k.resting {
 		return
@@ -62,20 +61,21 @@ func (l *lifts) rest(k *cachedPlan) {
 	l.next = (l.next + 1) % mostRested
 }
 
-// lift is one of them; without statement, one whose literals have to be what they are, or that has come once.
+// lift is an entry of the statement cache. If prepared is nil, the text's literals cannot become parameters, or it was seen
+// only once.
 type lift struct {
 	prepared *Prepared
-	plan     *plan.Plan         // that it got for the literals with which it was learnt, or nil
+	plan     *plan.Plan         // the plan for the literals with which it was analyzed, or nil
 	result   *resultcache.Query // nil unless the result cache was asked for
 	epoch    int
 	params   []*vector.Vector
 	literals plancache.Literals
-	known    bool // it has come again
-	// stay are the literals whose values belong to the key of the statement, nil without any.
+	known    bool // the text was seen more than once
+	// stay marks the literals that remain constants, and whose values are part of the cache key. It is nil if there are none.
 	stay []bool
-	// made and used are how many such statements there were, and how often they came again.
+	// made counts the entries created for values of those literals, and used counts their hits.
 	made, used int
-	// adaptive is set if the statement was learnt by the rules of adaptive parameterization.
+	// adaptive is set if the statement was analyzed under the rules of adaptive parameterization.
 	adaptive bool
 	// comparisons divide the parameters' values into classes with a plan each. It is nil if one plan serves all.
 	comparisons plancache.Comparisons
@@ -84,13 +84,13 @@ type lift struct {
 }
 
 const (
-	// maxLifts bounds what a session remembers.
+	// maxLifts limits the entries of each of a session's statement caches.
 	maxLifts = 512
-	// idleLifts is how many values of literals that stay are tried if none comes again.
+	// idleLifts limits the entries for values of constant literals while none of them gets a hit.
 	idleLifts = 4
 )
 
-// lifted finds a text's statement and sets its parameters, or returns nil.
+// lifted returns the cached statement for a text, with its parameters set from the literals, or nil.
 func (s *Session) lifted(sql string) *lift {
 	if !s.env.Eval.Uses(optimization.AutoParameterization) {
 		return nil
@@ -149,7 +149,7 @@ func (l *lifts) put(key []byte, entry *lift) {
 	l.known[string(key)] = entry
 }
 
-// study finds out which literals of a text have to stay.
+// study determines which literals of a text must stay constants, and caches the statement.
 func (s *Session) study(sql string, l *parser.Lifted) *lift {
 	made, stay := s.learnAll(sql, l, make([]bool, len(l.Literals)), false)
 	return s.keepStudied(l, made, stay)
@@ -182,7 +182,8 @@ func (s *Session) keepStudied(l *parser.Lifted, made *lift, stay []bool) *lift {
 	return text
 }
 
-// learning keeps notices from the client until what it returns is called, which tells if anything was momentary.
+// learning withholds notices from the client until end is called. end calls momentary if the analysis is valid for only one
+// run.
 func (s *Session) learning(momentary func()) (end func()) {
 	s.lifts.learning, s.lifts.momentary = true, false
 	return func() {
@@ -193,13 +194,13 @@ func (s *Session) learning(momentary func()) (end func()) {
 	}
 }
 
-// moment is the time that 'now' and 'today' mean.
+// moment returns the time to which 'now' and 'today' refer. It marks the analysis as not cacheable.
 func (s *Session) moment() datetime.Timestamp {
 	s.lifts.momentary = true
 	return s.env.TxnTime
 }
 
-// sameAs tells whether the plan of a lifted statement is that which the text has by itself.
+// sameAs reports whether a parameterized statement has the same plan as its original text.
 func (s *Session) sameAs(sql string, made *lift) bool {
 	list, err := parser.ParseAt(sql, s.Format().Level)
 	snapshot, e := s.snapshot()
@@ -217,7 +218,7 @@ func (s *Session) sameAs(sql string, made *lift) bool {
 	return err == nil && plancache.Equivalent(own.Root, made.plan.Root) && plancache.WorstCost(made.plan) <= 2*plancache.WorstCost(own)+plancache.PlanningCost
 }
 
-// particular finds the statement for the values of those literals that stay.
+// particular returns the cache entry for the current values of the literals that stay constants.
 func (s *Session) particular(sql string, l *parser.Lifted, of *lift, snapshot catalog.Snapshot) *lift {
 	key := plancache.KeyWith(l, of.stay)
 	if s.adaptsNow(l, of, s.lifts.known[string(key)] == nil) {
@@ -235,14 +236,15 @@ func (s *Session) particular(sql string, l *parser.Lifted, of *lift, snapshot ca
 	}
 	of.made++
 	found, more := s.learn(sql, l, of.stay, of.adaptive)
-	if more != nil { // with these values, others count too
+	if more != nil { // with these values, further literals affect the plan
 		found.prepared = nil
 	}
 	s.keepLift(key, found)
 	return found
 }
 
-// learn prepares a statement whose literals are parameters but those that stay. If others have to, it gives all that do.
+// learn prepares a statement with parameters for all literals except those marked in stay. If further literals must stay, more
+// marks all that must.
 func (s *Session) learn(sql string, l *parser.Lifted, stay []bool, adaptive bool) (out *lift, more []bool) {
 	defer s.learning(func() { out.prepared = nil })()
 	defer s.recordReads().end()
@@ -256,7 +258,7 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool, adaptive bool
 		return out, stay
 	}
 	p := &Prepared{sql: sql, statement: &list[0], answers: true}
-	// A statement that fails with parameters is run, and fails, as it is.
+	// If the parameterized statement fails, the original text is run, and reports its own error.
 	if declared, ok := out.literals.Declare(l.Literals, stay); !ok || s.analyze(p, declared) != nil {
 		return out, nil
 	}
@@ -306,7 +308,7 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool, adaptive bool
 	if out.prepared = p; !valued {
 		return out, nil
 	}
-	if out.plan = made; len(params) > 0 && search.Custom(snapshot, query) { // each run has a plan of its own, which is to be a good one
+	if out.plan = made; len(params) > 0 && search.Custom(snapshot, query) { // each run gets a custom plan, so keep the plan for these values
 		if out.plan, err = s.planner(snapshot, params, true).Plan(query); err != nil {
 			out.prepared = nil
 		}
@@ -316,7 +318,7 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool, adaptive bool
 	return out, nil
 }
 
-// parse parses a text; those that only begin or end a transaction, once.
+// parse parses a text. It caches the trees of short transaction control statements.
 func (s *Session) parse(sql string) ([]parser.Statement, error) {
 	if list, ok := s.lifts.blocks[sql]; ok {
 		return list, nil
@@ -332,7 +334,7 @@ func (s *Session) parse(sql string) ([]parser.Statement, error) {
 	return list, err
 }
 
-// runLifted runs a lifted statement.
+// runLifted runs an auto-parameterized statement.
 func (s *Session) runLifted(ctx context.Context, l *lift) (string, error) {
 	x, err := s.reuse(ctx, l.prepared, l.prepared.statement.Node, l.params)
 	if err != nil {

@@ -21,7 +21,7 @@ import (
 	"datapunk/sql/stmt"
 )
 
-// Wants tells whether a statement's duration is logged, and whether its text is too.
+// Wants reports whether to log a statement's duration, and whether to include its text.
 func (s *Session) Wants(took time.Duration) (duration, text bool) {
 	l := s.Logging()
 	exceeds := func(ms int64) bool { return ms >= 0 && took.Milliseconds() >= ms }
@@ -29,31 +29,31 @@ func (s *Session) Wants(took time.Duration) (duration, text bool) {
 	return text || l.Duration, text
 }
 
-// Took is the time since the statement came that runs or ran last.
+// Took returns the time since the current or last statement was received.
 func (s *Session) Took() time.Duration {
 	return time.Duration(s.engine.Now()-s.env.StatementTime) * time.Microsecond
 }
 
-// luck tells with a probability whether something is among what is logged.
+// luck returns true with the given probability, for log sampling.
 func (s *Session) luck(rate float64) bool {
 	return rate >= 1 || rate > 0 && s.log.sampler.Float64() <= rate
 }
 
-// Logging gives what the settings want at the moment.
+// Logging returns the current logging settings.
 func (s *Session) Logging() *message.Logging { return &s.current().logging }
 
-// Debugging tells whether the log takes messages of severity DEBUG.
+// Debugging reports whether the server log takes DEBUG messages.
 func (s *Session) Debugging() bool { return s.Logging().Messages <= message.Severity("debug") }
 
-// Debug gives the log such a message. The client does not get it.
+// Debug writes a DEBUG message to the server log, but not to the client.
 func (s *Session) Debug(format string, args ...any) {
 	if s.log.onNotice != nil && s.Debugging() {
 		s.log.onNotice(&pgerr.Error{Severity: "DEBUG", Message: fmt.Sprintf(format, args...)})
 	}
 }
 
-// LogLevel sorts the statements of a text; the one that changes most counts. A text that cannot be read is
-// beyond all: no setting wants it.
+// Kind returns the lowest log_statement level that covers any statement of a text. For a text that does not parse, it returns a
+// level above all settings.
 func (s *Session) Kind(sql string) stmt.LogLevel {
 	list, err := s.parseQuietly(sql)
 	if err != nil {
@@ -74,7 +74,7 @@ func (s *Session) Kind(sql string) stmt.LogLevel {
 	return least
 }
 
-// Executed is what the log tells of the prepared statement that a text runs by EXECUTE, if it does.
+// Executed returns the log detail about the prepared statement that a text runs by EXECUTE, or "".
 func (s *Session) Executed(sql string) string {
 	if word := strings.TrimSpace(sql); len(word) < 7 || !strings.EqualFold(word[:7], "execute") {
 		return ""
@@ -103,16 +103,16 @@ func (s *Session) MayExecute(sql string) (texts []string) {
 	return texts
 }
 
-// OnNotice sets who hears of each notice, also of those that the client does not want.
+// OnNotice sets a callback for every notice, including those that are not sent to the client.
 func (s *Session) OnNotice(fn func(*pgerr.Error)) { s.log.onNotice = fn }
 
-// Names are who has logged in, to which database, and what the program calls itself.
+// Names returns the login role, the database and application_name.
 func (s *Session) Names() (user, database, application string) {
 	return s.login.Name, s.env.Database.Name, s.current().application
 }
 
-// Running is the text of the statement that runs or ran last, and what the log calls what is done: PARSE, BIND, the tag of the
-// one of its statements that runs, or nothing while it is read.
+// Running returns the text of the current or last statement, and its activity for the log: PARSE, BIND, the command tag, or ""
+// while the text is being parsed.
 func (s *Session) Running() (sql, doing string) {
 	switch {
 	case s.log.phase == byWord:
@@ -129,21 +129,21 @@ func (s *Session) Running() (sql, doing string) {
 	return s.log.sql, doing
 }
 
-// byWord is the phase of a statement that runs without having been parsed: its first word is its tag.
+// byWord is the phase of a cached statement that runs without being parsed. Its first word serves as its tag.
 const byWord = "*"
 
-// Begins notes that a portal is to run, for what the log says of it before.
+// Begins records that a portal is about to run, for the log lines that precede its execution.
 func (s *Session) Begins(portal string) {
 	if q := s.portals[portal]; q != nil && q.prepared.statement != nil {
 		s.log.phase, s.log.node = "", q.prepared.statement.Node
 	}
 }
 
-// numbers are what the log tells of a transaction: its ID if it has one, and which of the session's it is.
+// numbers identifies a transaction in the log: its XID, if it has one, and its sequence number in the session.
 type numbers struct{ xid, virtual uint32 }
 
-// Transaction gives those that a line has. That of an error is about the transaction that it has ended; one before a statement
-// is about the transaction that the statement is going to be in. The first one is that of the login.
+// Transaction returns the transaction IDs for a log line. An error refers to the transaction that it ended, and a line before a
+// statement refers to the transaction in which that will run. Transaction 1 is the login.
 func (s *Session) Transaction(failure, before bool) (xid, virtual uint32) {
 	switch {
 	case failure && !before:
@@ -158,7 +158,8 @@ func (s *Session) Transaction(failure, before bool) (xid, virtual uint32) {
 	return 0, 0
 }
 
-// QueryID is the number that pg_stat_statements has for statements like the one that runs, 0 if nobody asks for such numbers.
+// QueryID returns the query identifier of the running statement, as in pg_stat_statements, or 0 if identifiers are not
+// computed.
 func (s *Session) QueryID() int64 {
 	if asked := setting.ComputeQueryID.In(s); asked == "off" || asked == "auto" && s.current().hooks.Kinds == 0 {
 		return 0
@@ -180,7 +181,7 @@ func (s *Session) waited(w kv.LongWait) {
 	}
 }
 
-// removed hears of each temporary file that goes (log_temp_files). Any goroutine may call it.
+// removed is called when a temporary file is removed (log_temp_files). Any goroutine may call it.
 func (s *Session) removed(path string, bytes int64) {
 	s.tally.Temporary(bytes)
 	if s.log.tempFilesFrom >= 0 && bytes >= s.log.tempFilesFrom {

@@ -10,10 +10,10 @@ import (
 	"datapunk/sql/readonly"
 )
 
-// The modes of a transaction: its isolation, whether it may write, and DEFERRABLE. What is
-// temporary may be written in any, so that the store is not told of READ ONLY.
+// A transaction's modes are its isolation level, READ ONLY and DEFERRABLE. Even a read-only transaction may write temporary
+// tables, so the session enforces READ ONLY instead of the store.
 
-// mode is those of the open transaction.
+// mode returns the modes of the open transaction.
 func (s *Session) mode() kv.TxnOptions {
 	if s.env.Txn == nil {
 		return kv.TxnOptions{}
@@ -46,7 +46,7 @@ func (s *Session) modes(options []*pg.Node) error {
 	return nil
 }
 
-// writing sets whether the open transaction may write.
+// writing sets the open transaction's READ ONLY mode.
 func (s *Session) writing(readOnly bool) error {
 	if !readOnly && s.onlyReads() {
 		return readonly.Refusal("set transaction read-write mode")

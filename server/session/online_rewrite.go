@@ -32,7 +32,7 @@ func (s *Session) newRewrite() *maintenance.OnlineRewrite {
 	return o
 }
 
-// withRewrite has an executor take part in the session's online rewrite, if there is one.
+// withRewrite connects a DDL executor to the session's online rewrite, if there is one.
 func (s *Session) withRewrite(x *ddl.Executor) *ddl.Executor {
 	if o := s.engine.Maintenance.Rewriting(&s.backend); o != nil {
 		x.Online, x.LockTimeout = &o.Online, cmp.Or(o.LockWait, x.LockTimeout)

@@ -12,8 +12,8 @@ import (
 	"datapunk/types/datetime"
 )
 
-// ReserveWorkers is op.Session's. max_parallel_workers_per_gather bounds the goroutines of one operator,
-// max_parallel_workers those of all.
+// ReserveWorkers implements op.Session. max_parallel_workers_per_gather limits the workers of one operator, and
+// max_parallel_workers those of the node.
 func (o operators) ReserveWorkers(span kv.Span, cost float64) (parts, workers int, release func()) {
 	gather := o.s.current().gather
 	if e := o.s.engine; e.Parts == 0 && cost >= o.s.planning().setup && e.writers.Busy(e.Now) {
@@ -32,20 +32,20 @@ func (o operators) spread(span kv.Span, cost float64, gather int64, setup float6
 	return parts, workers, release
 }
 
-// GiveWay is op.Session's.
+// GiveWay implements op.Session.
 func (o operators) GiveWay(ctx context.Context, since datetime.Timestamp) datetime.Timestamp {
 	e := o.s.engine
 	return parallel.Throttle(since, e.Now, func() bool { return e.writers.Busy(e.Now) && parallel.Saturated(int(e.Cores.Load())) },
-		func(micros int64) { _ = e.sleep(ctx, micros) }) // the scan finds out itself that its statement is to stop
+		func(micros int64) { _ = e.sleep(ctx, micros) }) // the scan notices a cancellation itself
 }
 
-// steered is the session as the operators of a plan with hints see it.
+// steered is the op.Session of a plan with hints.
 type steered struct {
 	operators
 	asked *plan.Asked
 }
 
-// ReserveWorkers is op.Session's.
+// ReserveWorkers implements op.Session.
 func (o steered) ReserveWorkers(span kv.Span, cost float64) (parts, workers int, release func()) {
 	gather := o.asked.Gather
 	for storage, w := range o.asked.Workers {
@@ -58,7 +58,7 @@ func (o steered) ReserveWorkers(span kv.Span, cost float64) (parts, workers int,
 	return o.spread(span, cost, gather, o.asked.Setup)
 }
 
-// Segments is op.Session's.
+// Segments implements op.Session.
 func (o steered) Segments(t *desc.Relation, view kv.View) *column.Table {
 	if o.asked.Rows {
 		return nil

@@ -9,7 +9,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Text gives what a portal runs: the name of its statement, the text, and the parameters as DETAIL shows them.
+// Text returns a portal's statement name, its SQL, and its parameters formatted for DETAIL.
 func (s *Session) Text(portal string) (statement, sql, parameters string) {
 	q := s.portals[portal]
 	if q == nil {
@@ -26,7 +26,7 @@ func (s *Session) Text(portal string) (statement, sql, parameters string) {
 	return statement, q.prepared.sql, parameters
 }
 
-// badParameter says which parameter of a portal could not be read, and its text if it came as such.
+// badParameter adds an invalid parameter's number to an error's context, with its value if that was sent as text.
 func (s *Session) badParameter(ctx context.Context, err error, portal string, number int, text []byte) error {
 	line := fmt.Sprintf("%s parameter $%d", message.Portal(portal), number)
 	if text != nil {
@@ -35,7 +35,7 @@ func (s *Session) badParameter(ctx context.Context, err error, portal string, nu
 	return sqlerror.InContext(s.translate(ctx, err), line)
 }
 
-// withParameters adds those of a portal to the context of an error, if there is one and the settings want them there.
+// withParameters adds a portal's parameters to an error's context, if the settings ask for that. err may be nil.
 func (s *Session) withParameters(ctx context.Context, err error, portal string, params []*vector.Vector) error {
 	if err == nil || len(params) == 0 || s.Logging().OnError == 0 {
 		return err

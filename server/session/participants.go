@@ -37,7 +37,7 @@ func init() { // not an initializer, since the callbacks refer back to the list
 		{ // Extensions check the final catalog.
 			preCommit: func(s *Session, _ context.Context) error { return s.extensions().states.Validate() },
 		},
-		{ // Incremental views follow all who may change tables.
+		{ // Incremental views come after everything that may change tables.
 			preCommit:  func(s *Session, _ context.Context) error { return s.incremental().Commit() },
 			end:        func(s *Session) { s.extensions().views.EndTxn() },
 			savepoint:  func(s *Session, sp *savepoint) { sp.views = s.extensions().views.Mark() },
@@ -58,7 +58,7 @@ func init() { // not an initializer, since the callbacks refer back to the list
 		{ // The progress of the replication origin.
 			preCommit: func(s *Session, ctx context.Context) error { return s.replication.PreCommit(ctx) },
 		},
-		{ // The catalog is flushed after all who may change it.
+		{ // The catalog is flushed after everything that may change it.
 			preCommit: (*Session).flushCatalog,
 			savepoint: func(s *Session, sp *savepoint) {
 				if s.env.CatalogChanges != nil {
@@ -71,7 +71,7 @@ func init() { // not an initializer, since the callbacks refer back to the list
 				}
 			},
 		},
-		{ // Extensions commit remote transactions, so they follow all others who may fail.
+		{ // Extensions commit remote transactions, so they come after everything else that may fail.
 			preCommit:  func(s *Session, ctx context.Context) error { return s.extensions().states.PreCommit(ctx) },
 			end:        func(s *Session) { s.extensions().states.RollbackTo(s.engine.Context, wholeTxn) },
 			rollbackTo: func(s *Session, sp *savepoint) { s.extensions().states.RollbackTo(s.engine.Context, sp.index) },
@@ -89,7 +89,7 @@ func init() { // not an initializer, since the callbacks refer back to the list
 				}
 			},
 		},
-		{ // Portals. They survive the internal commits of a statement such as VACUUM, so whoever ends the transaction closes them.
+		{ // Portals. They survive the internal commits of a statement such as VACUUM, so the code that ends the transaction closes them.
 			closeViews: func(s *Session, since int) {
 				if since != wholeTxn {
 					s.closePortalsSince(since)

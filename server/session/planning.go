@@ -17,13 +17,13 @@ import (
 	"datapunk/types/vector"
 )
 
-// planning is what the settings tell the planner, read again when one has changed on which plans depend.
+// planning caches the planner's settings. It is rebuilt when a setting that affects plans changes.
 type planning struct {
-	epoch    int // the session's, and one more
+	epoch    int // the settings' epoch plus 1
 	options  search.Options
-	generic  bool    // plan_cache_mode asks for plans that go by no values
-	fraction float64 // of a cursor's rows that are wanted soon
-	setup    float64 // the cost from which work is worth other goroutines
+	generic  bool    // plan_cache_mode forces generic plans
+	fraction float64 // cursor_tuple_fraction
+	setup    float64 // the cost above which parallel workers pay off
 }
 
 func (s *Session) planning() *planning {
@@ -38,8 +38,8 @@ func (s *Session) planning() *planning {
 	return &s.plans
 }
 
-// planner makes a planner over a snapshot, as the session's settings say. It estimates by the
-// values that parameters have now; a plan that is fixed is for these alone.
+// planner returns a planner for a snapshot under the session's settings. Estimates use the current parameter values. If fixed
+// is set, the plan is valid only for those values.
 func (s *Session) planner(snapshot catalog.Snapshot, params []*vector.Vector, fixed bool) *search.Search {
 	return search.New(snapshot, s.statistics(snapshot), s.planOptions(snapshot, params, fixed))
 }
@@ -59,9 +59,9 @@ func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector
 		b.Inline, b.AskLater = true, true
 		return b.Stored(text, cols)
 	}
-	s.env.Eval.Functions = s.functions(snapshot) // estimates go by what operators say, users' too
+	s.env.Eval.Functions = s.functions(snapshot) // estimates depend on operators, including user-defined ones
 	o.TempSchema, o.Rewritten, o.Env = s.temp.Find(snapshot.Schema), s.current().stages.Rewriting(&s.envs.explain, snapshot), &s.env.Eval
-	if snapshot.Count(desc.ClassOperator) > 0 { // of users, which the planner looks up
+	if snapshot.Count(desc.ClassOperator) > 0 { // the planner looks up user-defined operators
 		env := s.env.Eval
 		env.Functions, o.Env = s.functions(snapshot), &env
 	}

@@ -44,45 +44,45 @@ import (
 type Prepared struct {
 	sql       string
 	ownText   string            // its part of sql, if statement has no text
-	statement *parser.Statement // nil: an empty text
+	statement *parser.Statement // nil for an empty query
 	Params    []*types.Type
-	mods      []int32          // by which the parameters are read, or nil
-	Columns   []client.Column  // nil: no result
-	reading   *rebind.Settings // of a query that a client has prepared, else nil
+	mods      []int32          // type modifiers applied to parameter input, or nil
+	Columns   []client.Column  // nil if it returns no rows
+	reading   *rebind.Settings // the settings under which a client's query was prepared, or nil
 	cached    *cachedPlan
 	others    []*cachedPlan    // for other users or settings
 	shared    *sharedStatement // its entry in the node's cache, or nil
 	customs   plancache.Customs
-	anyValues bool          // it is planned without a look at its parameters
+	anyValues bool          // it is being planned generically
 	call      callcmd.Cache // of a CALL in PL/pgSQL, while it does not run
 	made      datetime.Timestamp
 	runs      int64
-	reruns    int64               // of them, those by a plan that was kept, or made for any values
-	slow      []*vector.Vector    // the parameters of a run that took long, or nil
-	own       int                 // how many runs are planned for their own parameters
+	reruns    int64               // the runs that used a cached or generic plan
+	slow      []*vector.Vector    // the parameters of a slow run, or nil
+	own       int                 // the number of coming runs that get a custom plan
 	executed  bool                // by an Execute message since its Parse
-	internal  bool                // the server's own, such as the check of a foreign key
+	internal  bool                // an internal statement, such as a foreign key check
 	fromSQL   bool                // made by PREPARE
-	routine   *bind.Routine       // the function that it is a part of, or nil
-	answers   bool                // the client gets all rows, also those of what rules add
-	explained *explaining         // that it is planned for, or nil
-	idle      bool                // and not to be run
-	cursor    bool                // a cursor will give its rows one after another
-	wrap      wrapping            // nil: its operators are as they are built
-	told      bool                // the client may have been told of its columns
-	variables procedure.Variables // of the function around it, which are its parameters, or nil
-	spare     []*vector.Vector    // the parameters of a run that is over
-	adjust    func(*bind.Binder)  // how it is bound, if in a way of its own, or nil
-	many      bool                // there may be many like it (see lifts.rest)
-	// analyzed and epoch are what its analysis read of the catalog, and the state of the settings then.
+	routine   *bind.Routine       // the function that contains it, or nil
+	answers   bool                // all rows go to the client, including those of rule actions
+	explained *explaining         // the EXPLAIN for which it is planned, or nil
+	idle      bool                // it is only explained, not run
+	cursor    bool                // it is read through a cursor
+	wrap      wrapping            // wraps its operators, or nil
+	told      bool                // its columns may have been described to the client
+	variables procedure.Variables // the enclosing function's variables, which are its parameters, or nil
+	spare     []*vector.Vector    // the parameter vectors of a finished run, for reuse
+	adjust    func(*bind.Binder)  // customizes its binder, or nil
+	many      bool                // the session may cache many like it (see lifts.rest)
+	// analyzed is what the analysis read of the catalog, and epoch is the settings' epoch at that time.
 	analyzed dependencies
 	epoch    int
 }
 
-// wrapping stands around each operator of a query, as EXPLAIN ANALYZE and cursors need it.
+// wrapping wraps each operator of a query, for EXPLAIN ANALYZE and cursors.
 type wrapping = func(plan.Node, op.Operator) op.Operator
 
-// values are the parameters, given or variables.
+// values returns the parameter values: the function's variables if there are any, and otherwise given.
 func (p *Prepared) values(given []*vector.Vector) ([]*vector.Vector, error) {
 	if p.variables == nil {
 		return given, nil
@@ -90,8 +90,8 @@ func (p *Prepared) values(given []*vector.Vector) ([]*vector.Vector, error) {
 	return p.variables.Values()
 }
 
-// cachedPlan is a plan for any parameters, good while its dependencies hold and for one
-// state of the session's settings.
+// cachedPlan is a plan for any parameter values. It is valid while its dependencies hold, for one epoch of the session's
+// settings.
 type cachedPlan struct {
 	plan      *plan.Plan
 	result    *resultcache.Query // nil unless the result cache was asked for
@@ -99,46 +99,46 @@ type cachedPlan struct {
 	placement *placement.Map
 	releases  int64 // maintenance.Node.IndexReleases
 	epoch     int
-	user      types.OID // whose privileges and policies it goes by
-	// unforced as the session's.
+	user      types.OID // the role whose privileges and policies apply
+	// unforced is Session.unforced at planning time.
 	unforced bool
-	runs     int  // after which it is made anew, since tables grow; more of them each time that it is alike
-	left     int  // of them
-	alone    bool // it was made when it could have been shared with other nodes, and was not
-	trusted  bool // it has taken long, and is the best one still
-	// repeats: an execution of the plan can be used again; idle is one that is free. The pointer is weak, so that
-	// the garbage collector takes back the buffers of an idle session.
+	runs     int  // runs before replanning, since tables grow; increases while the plan stays the same
+	left     int  // runs remaining
+	alone    bool // distributed execution was considered and rejected
+	trusted  bool // it had a slow run, but replanning found nothing better
+	// repeats is set if an execution of the plan can be reused, and idle is a free one. The pointer is weak, so the garbage
+	// collector reclaims the buffers of an idle session.
 	repeats bool
 	idle    weak.Pointer[execution]
-	// many is the statement's; resting: the session counts its execution among those that it keeps.
+	// many is Prepared.many. resting is set while the plan is in the session's ring of kept executions.
 	many, resting bool
-	// sizes are the rows of the tables that it may read; nil if it is the best plan for any.
+	// sizes has the row counts, at planning time, of the tables that it may read. It is nil if the plan is best at any size.
 	sizes map[types.OID]float64
 }
 
 const (
-	// planRuns is how often a kept plan is run before it is made anew the first time.
+	// planRuns is the number of runs after which a cached plan is first replanned.
 	planRuns = 256
 	mostRuns = planRuns << 8
-	// longRun is the time, in µs, beside which that of planning is nothing.
+	// longRun is the run time, in µs, above which planning time is negligible.
 	longRun = 10000
-	// parsing is how many times its length a parameter takes while it is read.
+	// parsing is the memory needed to parse a parameter, as a multiple of its length.
 	parsing = 2
-	// preparedBytes is about what a prepared statement takes beside its tree.
+	// preparedBytes is the approximate memory of a prepared statement, apart from its parse tree.
 	preparedBytes = 8 << 10
 )
 
-// Portal is a statement bound to parameters, perhaps half run.
+// Portal is a statement bound to parameter values. It may be partially executed.
 type Portal struct {
 	opened   *opened // the cursor as PL/pgSQL sees it, or nil
 	prepared *Prepared
 	params   []*vector.Vector
-	formats  []int16 // of its columns, as Bind has those of parameters
+	formats  []int16 // result format codes, as in the Bind message
 	run      *execution
-	cursor   *cursor.Declared // of DECLARE, or if its rows are read in parts, else nil
-	depth    int              // savepoints there were when it was made
-	moving   bool             // its cursor is being moved: a function that its query calls may not move or close it
-	over     bool             // the statement has run to its end, and all its rows are given
+	cursor   *cursor.Declared // set for DECLARE, or if its rows are read in parts
+	depth    int              // the number of savepoints when it was created
+	moving   bool             // its cursor is moving, so functions that its query calls may not move or close it
+	over     bool             // the statement has finished, and all its rows were returned
 	tag      string           // of the statement, once it has begun
 }
 
@@ -195,10 +195,10 @@ func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.
 	})
 }
 
-// Modify gives the parameters of a named statement type modifiers (subscriber.Session).
+// Modify sets the type modifiers of a named statement's parameters. It implements subscriber.Session.
 func (s *Session) Modify(statement string, mods []int32) { s.statements[statement].mods = mods }
 
-// keep gives a prepared statement its name. Thousands of them are large.
+// keep stores a prepared statement under a name. It charges named ones to the session's memory, since there may be thousands.
 func (s *Session) keep(name string, p *Prepared) error {
 	if name != "" {
 		if err := s.stored.Add(preparedBytes + parser.TreeSize(p.sql)); err != nil {
@@ -221,7 +221,7 @@ func keyOf(sql string, declared []types.OID) parsedKey {
 	return parsedKey{tracer.MaskComment(sql), string(list)}
 }
 
-// parsedBefore finds a statement that this session or another has prepared, if nothing has changed that it may depend on.
+// parsedBefore returns a still valid statement that this session or another has prepared for the same key, or nil.
 func (s *Session) parsedBefore(name string, key parsedKey) *Prepared {
 	if p := s.lifts.parsed[key]; p != nil && name == "" && !s.failed && p.epoch == s.vars.Epoch() {
 		s.begin()
@@ -261,7 +261,7 @@ func (s *Session) analyze(p *Prepared, declared []types.OID) error {
 	return nil
 }
 
-// inferring makes a binder that finds the types of parameters.
+// inferring returns a binder that infers the types of parameters.
 func (s *Session) inferring(p *Prepared, declared []types.OID) (*bind.Binder, error) {
 	s.begin()
 	snapshot, err := s.snapshot()
@@ -362,7 +362,7 @@ func (s *Session) Bind(ctx context.Context, portal, statement string, formats []
 			v.Const = true
 			binary := len(formats) == 1 && formats[0] == 1 || len(formats) > 1 && formats[i] == 1
 			var err error
-			var text []byte // if it came as such
+			var text []byte // set if the value is in text format
 			mod := int32(-1)
 			if p.mods != nil {
 				mod = p.mods[i]
@@ -391,14 +391,14 @@ func (s *Session) Bind(ctx context.Context, portal, statement string, formats []
 	})
 }
 
-// countRun notes that a statement has got values to run with, or to be explained with.
+// countRun counts a run or an EXPLAIN of a statement with parameter values.
 func (s *Session) countRun(p *Prepared) {
 	if p.runs++; s.planning().generic {
 		p.reruns++
 	}
 }
 
-// SetFormats says how the columns of a portal that was just bound are to go out.
+// SetFormats sets the result formats of a portal that was just bound.
 func (s *Session) SetFormats(ctx context.Context, portal string, formats []int16) error {
 	q := s.portals[portal]
 	if cols := q.prepared.Columns; cols != nil && len(formats) > 1 && len(formats) != len(cols) {
@@ -417,8 +417,8 @@ func (s *Session) Portal(ctx context.Context, name string) ([]client.Column, []i
 	return q.prepared.Columns, q.formats, nil
 }
 
-// noPortal tells why there is none. One that an error closed is there until the block ends, to
-// the client.
+// noPortal returns the error for a missing portal. To the client, one that an error has closed still exists until the
+// transaction block ends.
 func (s *Session) noPortal(name string) error {
 	if s.spoiled[name] {
 		return sqlerror.Aborted()
@@ -467,8 +467,8 @@ func (s *Session) Execute(ctx context.Context, name string, limit int64) (suspen
 	return false, s.results.Complete(tag)
 }
 
-// reuse runs a prepared statement by its kept plan if nothing has changed since, else
-// by a new one, which is kept.
+// reuse starts a prepared statement with its cached plan if that is still valid. Otherwise it plans again, and caches the
+// result.
 func (s *Session) reuse(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector) (*execution, error) {
 	s.begin()
 	x, err := s.again(ctx, p, node, params)
@@ -499,7 +499,7 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 	if k := s.fitting(p); k != nil && k.left > 0 && !s.overlooked(k) && s.env.Eval.Uses(optimization.PlanCache) {
 		k.left--
 		if x, err := s.rerun(ctx, p, k, params); err != partitions.ErrMoved && err != errCompressed {
-			if !s.planning().generic { // else countRun knew it
+			if !s.planning().generic { // otherwise countRun has counted it
 				p.reruns++
 			}
 			return x, err
@@ -523,15 +523,17 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 	return x, nil
 }
 
-// mostOthers is how many plans a statement keeps beside its latest. A pool of connections runs it under several roles or settings in turn.
+// mostOthers limits the plans that a statement caches besides its latest. A pooled connection may alternate between roles or
+// settings.
 const mostOthers = 3
 
-// suits tells whether a plan was made for the user and the settings of now.
+// suits reports whether a plan was made for the current user and settings.
 func (s *Session) suits(k *cachedPlan) bool {
 	return k.epoch == s.vars.Epoch() && k.user == s.env.User.OID && k.unforced == s.unforced
 }
 
-// fitting finds the plan of a statement that suits, and makes it the latest; nil if there is none.
+// fitting returns a statement's cached plan for the current user and settings, and makes it the latest. It returns nil if there
+// is none.
 func (s *Session) fitting(p *Prepared) *cachedPlan {
 	if p.cached == nil || s.suits(p.cached) {
 		return p.cached
@@ -544,7 +546,7 @@ func (s *Session) fitting(p *Prepared) *cachedPlan {
 	return p.cached
 }
 
-// keepPlan keeps the plan of a statement for its next runs.
+// keepPlan caches a statement's plan for its next runs.
 func (s *Session) keepPlan(p *Prepared, made *plan.Plan, result *resultcache.Query, snapshot catalog.Snapshot) {
 	runs := planRuns
 	if k := p.cached; k != nil && plancache.Equivalent(made.Root, k.plan.Root) {
@@ -564,7 +566,7 @@ func (s *Session) keepPlan(p *Prepared, made *plan.Plan, result *resultcache.Que
 	s.sharePlan(p)
 }
 
-// rerun runs a statement by its kept plan. The error is errMoved if another one is to be made.
+// rerun starts a statement with its cached plan. It returns partitions.ErrMoved if the statement must be planned again.
 func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params []*vector.Vector) (*execution, error) {
 	if s.log.trace.Trace != nil {
 		defer s.startSpan("plan").Set("datapunk.plan.cached", true).Enter().End()
@@ -587,7 +589,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 		return nil, err
 	}
 	parts, err := s.lockParts(ctx, snapshot, k.plan, params)
-	if err == nil && len(parts) > 0 { // the other tables were asked when the plan was made
+	if err == nil && len(parts) > 0 { // the other tables were checked at planning time
 		err = replication.CheckReplicaIdentity(snapshot, k.plan, parts)
 	}
 	if err != nil {
@@ -621,7 +623,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	return x, nil
 }
 
-// measure notes how large the tables are that a plan may read.
+// measure records the sizes of the tables that a plan may read.
 func (k *cachedPlan) measure(now tablestats.Provider) {
 	k.sizes = map[types.OID]float64{}
 	for _, u := range slices.Concat(k.plan.Uses, k.plan.Parts) {
@@ -634,7 +636,7 @@ func (k *cachedPlan) measure(now tablestats.Provider) {
 	}
 }
 
-// outgrown tells a plan made when a table was so much smaller that another one may be far better.
+// outgrown reports whether a table has grown so much since planning that another plan may be far better.
 func (k *cachedPlan) outgrown(now tablestats.Provider) bool {
 	const few = 100
 	for oid, rows := range k.sizes {
@@ -645,15 +647,15 @@ func (k *cachedPlan) outgrown(now tablestats.Provider) bool {
 	return false
 }
 
-// trial is a statement whose plan is looked at and not run: nobody hears of its operators.
+// trial returns a copy of p for a plan that is only examined. Its operators are not wrapped.
 func (p *Prepared) trial() *Prepared {
 	c := *p
 	c.wrap = nil
 	return &c
 }
 
-// doubt plans a statement whose kept plan has taken long for the parameters that it had then. If that
-// is another plan, each run gets its own for a while; if not, the kept one is not doubted again.
+// doubt replans a statement after a slow run, with that run's parameters. If the plan differs, the next runs get custom plans.
+// Otherwise the cached plan is trusted from then on.
 func (s *Session) doubt(ctx context.Context, p *Prepared, node *pg.Node) error {
 	slow, k := p.slow, p.cached
 	p.slow = nil
@@ -670,7 +672,7 @@ func (s *Session) doubt(ctx context.Context, p *Prepared, node *pg.Node) error {
 	defer x.close()
 	if k.trusted = plancache.Equivalent(x.plan.Root, k.plan.Root); !k.trusted {
 		p.own = planRuns
-		if p.customs.Runs > 0 { // the plan for all values was a mistake
+		if p.customs.Runs > 0 { // the generic plan was a mistake
 			p.cached, p.customs = nil, plancache.Customs{Refused: true}
 		}
 	}
@@ -689,10 +691,10 @@ func (s *Session) step(ctx context.Context, run func(context.Context) error) err
 	return nil
 }
 
-// CloseStatement and ClosePortal forget; a name that is not there is no error.
+// CloseStatement removes a prepared statement. An unknown name is no error.
 func (s *Session) CloseStatement(name string) { delete(s.statements, name) }
 
-// ClosePortal forgets a portal.
+// ClosePortal closes a portal. An unknown name is no error.
 func (s *Session) ClosePortal(name string) {
 	s.closePortal(name)
 	delete(s.spoiled, name)
@@ -710,8 +712,7 @@ func (s *Session) closePortal(name string) {
 	}
 }
 
-// closePortals closes what a transaction leaves: all portals but the cursors that are
-// held beyond it.
+// closePortals closes all portals at the end of a transaction, except materialized WITH HOLD cursors.
 func (s *Session) closePortals() {
 	for name, q := range s.portals {
 		if q.cursor == nil || !q.cursor.Held() || q.run != nil {

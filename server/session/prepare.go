@@ -23,7 +23,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// prepareStatement runs PREPARE; EXECUTE and the protocol's messages share the names.
+// prepareStatement runs PREPARE. SQL and the extended protocol share one namespace of statements.
 func (s *Session) prepareStatement(ctx context.Context, sql, own string, n *pg.PrepareStmt) (string, error) {
 	if s.statements[n.Name] != nil {
 		return "", pgerr.Newf(pgerr.DuplicatePstatement, "prepared statement \"%s\" already exists", n.Name)
@@ -120,7 +120,7 @@ func (s *Session) executeStatement(ctx context.Context, sql string, n *pg.Execut
 		return "", err
 	}
 	if !parser.IsQuery(p.statement.Node) {
-		if err := stack.Check(); err != nil { // what the protocol has prepared may be an EXECUTE, even of itself
+		if err := stack.Check(); err != nil { // a statement prepared through the protocol may be an EXECUTE, even of itself
 			return "", err
 		}
 		s.bind(p.statement.Node, p, params)

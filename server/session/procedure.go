@@ -10,7 +10,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// call runs CALL. A procedure with results gives them as one row.
+// call runs CALL. Output parameters are returned as one row.
 func (s *Session) call(ctx context.Context, sql string, n *pg.CallStmt) (string, error) {
 	s.begin()
 	defer s.calls.Ending(!s.inBlock())()
@@ -25,7 +25,7 @@ func (s *Session) call(ctx context.Context, sql string, n *pg.CallStmt) (string,
 	return "CALL", s.results.Batch(&vector.Batch{Cols: c.Fields, N: 1})
 }
 
-// callWith runs CALL, which may stand in a function whose variables or parameters it sees.
+// callWith runs CALL with the variables or parameters of the enclosing function, if any.
 func (s *Session) callWith(ctx context.Context, sql string, n *pg.CallStmt, around *Prepared, params []*vector.Vector) (*callcmd.Result, error) {
 	if own, arguments, err := callcmd.FindBuiltin(&s.envs.call, sql, n, around.scope(), around.Params); err != nil {
 		return nil, err

@@ -9,10 +9,10 @@ import (
 	"datapunk/sql/stmt"
 )
 
-// What a function may run depends on who asked for it: one that is not volatile runs queries alone, and what
-// runs for somebody else leaves nothing behind that would run for him later.
+// This file restricts the statements of functions. A non-volatile function may run only queries. A security-restricted
+// operation may leave no session state that could later run with the caller's privileges.
 
-// tagOf is the tag of a statement that gives no rows of its own accord.
+// tagOf returns a statement's command tag, without a row count.
 func (s *Session) tagOf(sql string, node *pg.Node) string {
 	if tag := bind.ChangeTag(node); tag != "" {
 		return tag
@@ -32,11 +32,11 @@ func (s *Session) tagOf(sql string, node *pg.Node) string {
 	return "this command"
 }
 
-// lasting are the statements whose effect outlives the function that runs them.
+// lasting maps the tags of statements whose effects outlive the function to their names in errors.
 var lasting = map[string]string{"CLOSE CURSOR ALL": "CLOSE", "PREPARE": "PREPARE", "DEALLOCATE": "DEALLOCATE", "DEALLOCATE ALL": "DEALLOCATE", "LISTEN": "LISTEN",
 	"UNLISTEN": "UNLISTEN", "DISCARD ALL": "DISCARD", "DISCARD PLANS": "DISCARD", "DISCARD SEQUENCES": "DISCARD", "DISCARD TEMP": "DISCARD"}
 
-// unrestricted refuses such a statement in what runs for the owner of a table, say.
+// unrestricted refuses such a statement within a security-restricted operation.
 func (s *Session) unrestricted(node *pg.Node) error {
 	if s.acting != restricted {
 		return nil

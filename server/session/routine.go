@@ -27,10 +27,10 @@ import (
 	"datapunk/types/vector"
 )
 
-// routines are the functions of users as a query calls them (function.Routines).
+// routines implements function.Routines, through which a query calls user-defined functions.
 type routines struct {
 	s      *Session
-	caller call.Caller // nil: no query calls
+	caller call.Caller // nil if the call does not come from a query
 }
 
 func (r *routines) Call(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
@@ -69,7 +69,7 @@ func (l language) Names(c catalog.Snapshot) *bind.Binder { return l.s.binder("",
 func (l language) User() types.OID                       { return l.s.env.User.OID }
 func (l language) Setting(name string) string            { return l.s.Setting(name) }
 
-// Assume lets a function run as its owner with SECURITY DEFINER, and under its own settings.
+// Assume switches to a function's owner if it is SECURITY DEFINER, and applies its SET clauses.
 func (l language) Assume(f *function.Func) (leave func(), err error) {
 	if l.s.engine.dryRun != nil {
 		return nil, simulate.ErrRoutine()
@@ -102,8 +102,8 @@ func (s *Session) assume(f *function.Func) (leave func(), err error) {
 func (s source) Writes() bool { return s.x.plan.Changes() }
 func (s source) Close()       { s.x.close() }
 
-// Run runs a query within a function. What it leaves to its end, checks and triggers, is done
-// then, and not at the end of the statement that calls the function.
+// Run runs a query within a function. Its end-of-statement checks and triggers run when it finishes, rather than at the end of
+// the calling statement.
 func (s source) Run(limit int64, out cursor.Out) error {
 	session := s.x.session
 	atEnd, levels := session.checks.Immediate, session.levels
@@ -115,13 +115,13 @@ func (s source) Run(limit int64, out cursor.Out) error {
 	return session.finishStatement()
 }
 
-// caller is a query as the functions that it calls see it (call.Caller).
+// caller adapts an execution to call.Caller.
 type caller struct{ x *execution }
 
 func (c caller) View() kv.View       { return c.x.view }
 func (c caller) Space() *spill.Space { return c.x.env.Space }
 
-// openSet is what a function that returns a set has left open.
+// openSet is an unfinished call of a set-returning function, with its cleanup.
 type openSet struct {
 	of  *function.Call
 	end func()
@@ -176,7 +176,7 @@ func (t *part) Start(params []*vector.Vector) (call.Query, error) {
 	defer func() { s.results = results }()
 	s.results = result.Discard{Results: results}
 	within := *p.routine
-	within.Last = false // the query in it gives nothing to the caller
+	within.Last = false // its query does not produce the function's result
 	s.bind(node, &Prepared{Params: p.Params, routine: &within}, params)
 	_, err := s.run(s.env.Eval.Context, p.sql, p.statement)
 	return nil, err
@@ -186,7 +186,7 @@ var transactionNames = map[pg.TransactionStmtKind]string{pg.TransactionStmtKind_
 	pg.TransactionStmtKind_TRANS_STMT_COMMIT: "COMMIT", pg.TransactionStmtKind_TRANS_STMT_ROLLBACK: "ROLLBACK", pg.TransactionStmtKind_TRANS_STMT_SAVEPOINT: "SAVEPOINT",
 	pg.TransactionStmtKind_TRANS_STMT_RELEASE: "RELEASE", pg.TransactionStmtKind_TRANS_STMT_ROLLBACK_TO: "ROLLBACK"}
 
-// onlyReads refuses, and closes, a statement that changes or locks rows. A function that is not volatile may run no such one.
+// onlyReads closes the execution and returns an error if it changes or locks rows, which a non-volatile function must not do.
 func (x *execution) onlyReads() error {
 	p := x.plan
 	if !p.Changes() && p.Locks == nil {
@@ -196,7 +196,7 @@ func (x *execution) onlyReads() error {
 	return sqlerror.NotVolatile(txnmode.Verb(p))
 }
 
-// functions are those there are in a catalog.
+// functions returns the function registry of a catalog.
 func (s *Session) functions(snapshot catalog.Snapshot) *function.Registry {
 	return routine.Registry(s.engine.Functions, snapshot)
 }

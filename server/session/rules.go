@@ -11,13 +11,13 @@ import (
 	"datapunk/types/vector"
 )
 
-// ruled is what rules have made of a statement besides the query that is run for it.
+// ruled has the actions that rewrite rules have added to a statement's main query.
 type ruled struct {
 	ctx      context.Context
 	after    []*logical.Query
-	answers  bool        // the client gets the rows of SELECT too
-	replaced bool        // rules left nothing of the statement: the query only gives its tag
-	kept     *spill.Scan // the rows of a query that is read in parts, once all is done
+	answers  bool        // the rows of SELECT actions go to the client too
+	replaced bool        // INSTEAD rules replaced the statement, so the query only supplies its tag
+	kept     *spill.Scan // the buffered result of a query that is read in parts
 }
 
 // follow runs queries that rules have added to a statement.
@@ -40,7 +40,7 @@ func (s *Session) follow(ctx context.Context, snapshot catalog.Snapshot, list []
 	return nil
 }
 
-// rewritten plans a query after running what rules put before it.
+// rewritten runs the rule actions that precede a query, and then plans it.
 func (s *Session) rewritten(ctx context.Context, p *Prepared, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, hints *hint.List) (_ *execution, err error) {
 	defer func() {
 		if err == errCompressed && len(query.Before) > 0 { // they must not run twice
@@ -62,8 +62,8 @@ func (s *Session) rewritten(ctx context.Context, p *Prepared, snapshot catalog.S
 	return x, err
 }
 
-// some gives up to limit rows of a query with others after it, which are run before the first row is
-// given.
+// some returns up to limit rows of a query that rule actions follow. It buffers the result, so that they run before the first
+// row is returned.
 func (x *execution) some(limit int64, out func(*vector.Batch) error) (ended bool, err error) {
 	r := x.ruled
 	if r.kept == nil {

@@ -100,7 +100,7 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 		KeepCTEs: !s.env.Eval.Uses(optimization.SharedCTEInlining), Masking: s})
 }
 
-// now is a type as the transaction sees it.
+// now returns the version of a type that the transaction sees.
 func (s *Session) now(t *types.Type) *types.Type {
 	if t.OID >= desc.FirstUser {
 		if snapshot, err := s.snapshot(); err == nil {
@@ -110,7 +110,7 @@ func (s *Session) now(t *types.Type) *types.Type {
 	return t
 }
 
-// execution is one query being run.
+// execution is a running query: its plan, its operators and its snapshot.
 type execution struct {
 	session  *Session
 	env      *op.Env
@@ -120,25 +120,25 @@ type execution struct {
 	entered  *partitions.Router // the builder's catalog if rows go to partitions, or nil
 	root     op.Operator
 	plan     *plan.Plan
-	catalog  catalog.Snapshot // that the plan was made for
+	catalog  catalog.Snapshot // the catalog for which the plan was made
 	view     kv.View
 	columns  []client.Column
 	rows     int64
 	ended    bool
-	stopped  bool // before its end, since no more rows are wanted
+	stopped  bool // stopped early, since no more rows are wanted
 	opened   bool
 	self     weak.Pointer[execution] // made once, for keeper
-	keeper   *cachedPlan             // gets the execution back when it has run without an error, or nil
-	of       *Prepared               // the statement whose plan may be kept, or nil
+	keeper   *cachedPlan             // receives the execution for reuse after a successful run; may be nil
+	of       *Prepared               // the statement that may cache the plan, or nil
 	began    datetime.Timestamp
-	planned  datetime.Timestamp // when the plan was there, from which on PostgreSQL counts the execution
-	lent     bool               // view is another's
+	planned  datetime.Timestamp // when planning ended, which is where PostgreSQL's execution time begins
+	lent     bool               // view is borrowed from the caller
 	calls    routines
 	fields   []types.Field // of columns, as a function sees them
 	inner    []openSet
-	optional bool              // the statement was planned for its parameters, which decide what conditions it has
+	optional bool              // a custom plan: the parameter values decided which conditions it has
 	ruled    *ruled            // what rules have added, or nil
-	fallback *distsql.Fallback // nil unless other nodes do shares of it, and the client has no row yet
+	fallback *distsql.Fallback // set while a distributed query can still restart locally, before the client has a row
 	profile  *profile.Profile  // nil unless traced, observed or under auto_explain
 	result   resultUse
 	audit    queryAudit
@@ -153,7 +153,7 @@ type execution struct {
 	planning  time.Duration        // for those hooks
 }
 
-// prepareIn prepares a query that may stand in the body of a function.
+// prepareIn binds and plans a query, which may be in the body of a function.
 func (s *Session) prepareIn(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector) (*execution, error) {
 	return s.prepareWith(ctx, p, node, params, func(b *bind.Binder) {
 		if b.Routine = rebind.Routine(b.Catalog, p.routine); p.variables != nil {
@@ -187,10 +187,10 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		if err := s.checkRelationOwners(snapshot, query.Uses); err != nil {
 			return nil, err
 		}
-		if p.statement == nil { // else it was looked at when it was prepared
+		if p.statement == nil { // otherwise it was checked when it was prepared
 			err = s.restricted(snapshot, query.Needs)
 		}
-		if query.ByRules() { // of which some have run when the last is planned
+		if query.ByRules() { // some actions will have run before the last is planned
 			partitions.AddAll(snapshot, query)
 		}
 		return query.Uses, err
@@ -248,8 +248,8 @@ func (s *Session) runBinder(p *Prepared, snapshot catalog.Snapshot, params []*ve
 	return b
 }
 
-// locked binds a statement and locks what it uses, and binds it again if something
-// changed while the locks were awaited, since a writer must know every index.
+// locked binds a statement and locks the relations that it uses. If the catalog changed while it waited, it binds again, since
+// a writer must know every index.
 func (s *Session) locked(ctx context.Context, bind func(catalog.Snapshot) ([]logical.Use, error)) (catalog.Snapshot, error) {
 	for {
 		snapshot, err := s.snapshot()
@@ -271,12 +271,12 @@ func (s *Session) locked(ctx context.Context, bind func(catalog.Snapshot) ([]log
 		if now.Version() == snapshot.Version() {
 			return snapshot, nil
 		}
-		s.heard.Truncate(said) // its literals are read again, and say the same
+		s.heard.Truncate(said) // binding again repeats the notices
 	}
 }
 
-// plan plans and builds a bound query whose relations are locked. The error is errMoved if the catalog has changed while the
-// locks of partitions were awaited.
+// plan plans a bound query whose relations are locked, and builds its operators. It returns partitions.ErrMoved if the catalog
+// changed while it waited for the locks of partitions.
 func (s *Session) plan(ctx context.Context, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, hints *hint.List) (*execution, error) {
 	return s.planAs(ctx, &Prepared{}, snapshot, query, params, hints)
 }
@@ -344,7 +344,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	return x, err
 }
 
-// restricted refuses views of users where they are not trusted, as by pg_dump (restrict_nonsystem_relation_kind).
+// restricted refuses access to user-defined views if restrict_nonsystem_relation_kind says so, as pg_dump sets it.
 func (s *Session) restricted(snapshot catalog.Snapshot, needs []*logical.Need) error {
 	if !s.current().noViews {
 		return nil
@@ -415,7 +415,7 @@ func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *pla
 	return x, nil
 }
 
-// prepare gives an execution, new or used before, its parameters and a new view.
+// prepare sets the parameters of a new or reused execution, and opens a new view for it.
 func (x *execution) prepare(ctx context.Context, params []*vector.Vector) error {
 	s := x.session
 	if err := s.standby.CheckWhole(x.plan.Uses); err != nil {
@@ -464,9 +464,9 @@ func populated(p *plan.Plan, snapshot catalog.Snapshot) error {
 	return nil
 }
 
-// answer sends the client the columns and all rows, and gives the tag. The error of a query
-// that reads nothing comes before the columns: PostgreSQL computes constants when it plans. That of
-// one that changes data does too, since it runs to its end first.
+// answer sends the row description and all rows to the client, and returns the command tag. As in PostgreSQL, two kinds of
+// query report errors before the description: one that reads no table, since constants are folded during planning, and one that
+// changes data, since it runs to completion first.
 func (x *execution) answer() (string, error) {
 	results, described := x.session.results, x.columns == nil
 	describe := func() error {
@@ -502,7 +502,7 @@ func (x *execution) fetch(limit int64, out func(*vector.Batch) error) (ended boo
 	return x.run(limit, limit == 0, out)
 }
 
-// first is fetch for a caller that asks for no more afterwards. The query may then look ahead, and have other goroutines help.
+// first is like fetch for a caller that will not ask for more rows. The query may then read ahead and use parallel workers.
 func (x *execution) first(limit int64, out func(*vector.Batch) error) (ended bool, err error) {
 	return x.run(limit, true, out)
 }
@@ -522,7 +522,7 @@ func (x *execution) run(limit int64, whole bool, out func(*vector.Batch) error) 
 	if ended, err = x.pull(limit, whole, out); err != nil && x.retryLocally(err) {
 		ended, err = x.pull(limit, whole, out)
 	}
-	if txn := x.session.env.Txn; txn != nil && (err != nil || x.env.Changed == 0) { // errors and absent rows show commits too
+	if txn := x.session.env.Txn; txn != nil && (err != nil || x.env.Changed == 0) { // an error or an unaffected row can reveal a commit too
 		if failure := txn.WaitVisible(x.env.Context); err == nil {
 			err = failure
 		}
@@ -572,7 +572,7 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 		if limit > 0 {
 			budget = min(budget, limit-given)
 		}
-		if err := x.env.Context.Err(); err != nil { // joins of rows that were read before look at no context
+		if err := x.env.Context.Err(); err != nil { // a join of buffered rows does not check the context
 			return false, err
 		}
 		b, err := x.next(int(budget))
@@ -610,7 +610,7 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 	if err := x.flushHeld(out); err != nil {
 		return false, err
 	}
-	if x.stopped = !x.ended; x.stopped { // nobody may ask for more, and a WITH query changes its rows whether it is read or not
+	if x.stopped = !x.ended; x.stopped { // the caller may never fetch again, and data-modifying WITH queries must complete anyway
 		if err := x.builder.Finish(); err != nil || !whole {
 			return false, err
 		}
@@ -619,7 +619,7 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 	return true, x.endAudit()
 }
 
-// drain runs a query to its end, for what it does.
+// drain runs a query to completion, and discards its rows.
 func drain(x *execution) error {
 	_, err := x.fetch(0, func(*vector.Batch) error { return nil })
 	return err
@@ -669,16 +669,16 @@ func (x *execution) close() {
 				x.self = weak.Make(x)
 			}
 			if k.idle = x.self; p != nil && p.variables == nil && !p.fromSQL && !slices.ContainsFunc(x.env.Params, long) {
-				p.spare = x.env.Params // nobody else has them: the plan is older
+				p.spare = x.env.Params // safe to reuse: the plan predates them, so it has no reference to them
 			}
 		}
 	}
 }
 
-// long tells a value whose memory is not to be kept for the next one.
+// long reports whether a parameter vector is too large to keep for reuse.
 func long(v *vector.Vector) bool { return v.HeapBytes() > 64<<10 }
 
-// pathNames are those of search_path, with the user's own in its place.
+// pathNames returns the schema names in search_path, with "$user" replaced.
 func (s *Session) pathNames() []string {
 	names := format.SplitNames(setting.SearchPath.In(s))
 	if s.env.User.Name == catalog.BuiltinName { // the built-in schema is not that role's own
@@ -698,7 +698,8 @@ func (s *Session) path(c catalog.Snapshot) guc.Path {
 	return guc.Path{Catalog: c, Names: s.pathNames(), Role: s.env.User.OID, Temp: s.temp.Find(c.Schema)}
 }
 
-// untilStill prepares a statement until nothing changes meanwhile. Locks that it has got stay, so it comes to an end.
+// untilStill repeats prepare until no concurrent catalog change invalidates it. That terminates because the locks acquired so
+// far are kept.
 func untilStill(prepare func() (*execution, error)) (*execution, error) {
 	for {
 		x, err := prepare()
@@ -708,7 +709,7 @@ func untilStill(prepare func() (*execution, error)) (*execution, error) {
 	}
 }
 
-// lockParts locks the partitions that a plan reads. For a fragment, the statement that it works for has done so.
+// lockParts locks the partitions that a plan reads. For a fragment, the coordinating statement has already done so.
 func (s *Session) lockParts(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) ([]logical.Use, error) {
 	if len(p.Parts)+len(p.Choices) == 0 || s.kind == login.FragmentWorker {
 		return nil, nil

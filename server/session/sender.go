@@ -14,7 +14,7 @@ import (
 	"datapunk/server/session/sqlerror"
 )
 
-// command runs a text if it is a command of the replication protocol, and tells whether it was.
+// command runs a text if it is a command of the replication protocol, and reports whether it was.
 func (s *Session) command(ctx context.Context, text string) (is bool, err error) {
 	s.takeBack()
 	c, err := sender.Parse(text)
@@ -26,7 +26,7 @@ func (s *Session) command(ctx context.Context, text string) (is bool, err error)
 	if setting.LogReplicationCommands.In(s) && s.log.onNotice != nil {
 		s.log.onNotice(&pgerr.Error{Severity: "LOG", Message: "received replication command: " + text})
 	}
-	// statement_timeout is not for these: a sender runs without end.
+	// statement_timeout does not apply, since a sender runs indefinitely.
 	i := s.statementContext(ctx)
 	s.enter(i)
 	if s.failed {

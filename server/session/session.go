@@ -71,7 +71,7 @@ import (
 	"datapunk/types/format"
 )
 
-// Session is one client's session. It is used by one goroutine, but for Cancel.
+// Session is one client's session. Only one goroutine may use it, except for cancellation and termination.
 type Session struct {
 	// env has the session's role, database and transaction. The packages that work for the session get it through envs.
 	env  stmtenv.Env
@@ -79,37 +79,37 @@ type Session struct {
 	txnState
 
 	engine       *Engine
-	kind         string     // clientBackend or one of its kin
+	kind         string     // the backend type, such as login.ClientBackend
 	standIn      *desc.Role // replaces login as session_user; see StandInForOwners
-	acting       string     // for somebody else: within what, or ""
-	unforced     bool       // policies hold for no owner of a table, not even a forced one
+	acting       string     // while it runs as another role: asDefiner or restricted; otherwise ""
+	unforced     bool       // table owners bypass row security, even if it is forced
 	results      client.Results
 	log          logState
 	explained    *distsql.Explain // the EXPLAIN ANALYZE whose query runs, or nil
-	bound        *Portal          // whose statement begins, if that is no query: see takeBound
+	bound        *Portal          // the parameters for the starting utility statement; see takeBound
 	format       format.Context
 	heard        message.Queue
 	style        datetime.Style
-	random       *rand.Rand // that setseed replaces
+	random       *rand.Rand // replaced by setseed
 	lifts        lifts
 	settingsNow  current
 	plans        planning
 	hinting      hinting.State
 	interrupt    *interrupt.Context
 	memory       *budget.Account
-	files        spill.Files // temporary ones
+	files        spill.Files // temporary files
 	login        *desc.Role  // as authenticated
-	refilling    types.OID   // the owner of a table that gets its rows back, which NOT VALID checks may not refuse; else 0
+	refilling    types.OID   // the owner of a table whose rows are being restored, during which NOT VALID checks are skipped; else 0
 	onKeepalives func(Keepalives)
 	tally        *tally.Session
 
-	several bool                     // within a simple message of several statements
-	calls   *call.Stack              // the routines under way
-	active  []*execution             // queries under way
+	several bool                     // within a simple query of several statements
+	calls   *call.Stack              // the active routines
+	active  []*execution             // the open queries
 	pulling []*execution             // those of them that are computing rows, the innermost last
-	levels  map[tableEvent]*op.Level // of the query under way
-	lasting []*spill.Space           // of rows that triggers read
-	newest  bool                     // the next query is to see all that is committed
+	levels  map[tableEvent]*op.Level // statement-level trigger state of the running query
+	lasting []*spill.Space           // the memory of transition tables
+	newest  bool                     // the next query must see all committed rows, regardless of the snapshot
 
 	// The state of the feature packages.
 	backend      stats.Backend
@@ -133,19 +133,20 @@ type Session struct {
 	exported    *snapshots.Loan // by a replication connection's new slot, or nil
 
 	statements map[string]*Prepared
-	stored     budget.Growth // by them
+	stored     budget.Growth // the memory charged for statements
 	portals    map[string]*Portal
-	unnamed    int // portals of functions
+	unnamed    int // counter for generated portal names
 
 	positions parser.Positions // in the last long text that was bound: a script, or the body of a function
 
-	// interrupted is what Interrupt was called with since the client's text came. The text's next statement ends with it.
+	// interrupted is the cause passed to Interrupt since the client's message arrived. The message's next statement fails with
+	// it.
 	interrupted atomic.Pointer[error]
 
 	mu struct {
 		sync.Mutex
 		running *interrupt.Context // of the running statement, or nil
-		ended   error              // why the session must go, or nil
+		ended   error              // the reason for termination, or nil
 		wake    func()             // interrupts the connection's reading
 	}
 }
@@ -166,7 +167,7 @@ func (e *Engine) New(user, database string, options map[string]string) (*Session
 	return e.NewAs(e.PID(), user, database, options)
 }
 
-// NewAs is New with a number that PID gave. The option client.Replication makes it a replication connection.
+// NewAs is like New with a PID from Engine.PID. The option client.Replication makes it a replication connection.
 func (e *Engine) NewAs(pid int32, user, database string, options map[string]string) (*Session, error) {
 	if _, asked := options[client.Replication]; !asked {
 		return e.open(pid, login.ClientBackend, user, database, options)
@@ -297,7 +298,7 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 	return s, nil
 }
 
-// PID is the number by which clients cancel the session.
+// PID returns the process ID by which clients identify and cancel the session.
 func (s *Session) PID() int32 { return s.env.PID }
 
 // Attach sets where results and notices go.
@@ -313,7 +314,7 @@ func (e *Engine) Cancel(pid int32) bool {
 	return true
 }
 
-// Busy tells whether a statement runs.
+// Busy reports whether a statement runs.
 func (s *Session) Busy() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -330,12 +331,12 @@ func (s *Session) Interrupt(cause error) {
 	s.interrupted.Store(&cause)
 }
 
-// Terminate ends the session: the running statement, or the wait for the next one.
+// Terminate ends the session. It interrupts the running statement, or the wait for the next one.
 func (s *Session) Terminate() { s.End(sqlerror.Terminated()) }
 
-// End is Terminate for a reason, which is a FATAL error.
+// End is like Terminate with the given FATAL error.
 func (s *Session) End(why error) {
-	own := func() error { return new(*pgerr.Of(why)) } // where it ends a statement is added to it
+	own := func() error { return new(*pgerr.Of(why)) } // a copy, since a statement adds its context to the error
 	s.mu.Lock()
 	s.mu.ended = own()
 	wake := s.mu.wake
@@ -346,7 +347,7 @@ func (s *Session) End(why error) {
 	}
 }
 
-// OnTerminate sets what interrupts the connection while it waits for the client.
+// OnTerminate sets the callback that wakes the connection while it waits for the client.
 func (s *Session) OnTerminate(wake func()) {
 	s.notify.OnNotification(wake)
 	s.mu.Lock()
@@ -356,15 +357,14 @@ func (s *Session) OnTerminate(wake func()) {
 	}
 }
 
-// Ended is why the session must go, or nil.
+// Ended returns the reason why the session was terminated, or nil.
 func (s *Session) Ended() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.ended
 }
 
-// IdleTimeout is how many ms the client may be silent now, within a transaction or without one.
-// 0 is no end.
+// IdleTimeout returns the idle timeout in ms that applies now, inside or outside a transaction block. 0 means none.
 func (s *Session) IdleTimeout() int64 {
 	if !s.block {
 		return s.current().idle
@@ -393,8 +393,8 @@ func (s *Session) notice(e *pgerr.Error) {
 	}
 }
 
-// Close rolls back and releases everything. It is also called after a fault of ours, which
-// may have left anything behind: each step is made though one before it fails.
+// Close rolls back and releases everything. It also runs after a panic, which may have left any state, so each step runs even
+// if an earlier one fails.
 func (s *Session) Close() {
 	defer s.leave()
 	defer s.endTrace(nil)
@@ -408,14 +408,14 @@ func (s *Session) Close() {
 	}
 }
 
-// forgetTemporary drops the temporary objects; what fails here the next start makes good.
+// forgetTemporary drops the session's temporary objects. If that fails, the next start of the node drops them.
 func (s *Session) forgetTemporary() {
 	if err := s.temp.Drop(s.engine.Context); err == nil {
 		s.commit(s.engine.Context)
 	}
 }
 
-// leave gives back what a session holds outside of transactions.
+// leave releases what a session holds outside of transactions.
 func (s *Session) leave() {
 	defer func() {
 		s.engine.mu.Lock()
@@ -444,8 +444,8 @@ func (s *Session) leave() {
 	s.task().Close()
 }
 
-// Simple runs a simple-protocol message: all its statements in one transaction,
-// unless they say otherwise. The unnamed statement and portal end with it.
+// Simple runs a Query message. Its statements share one implicit transaction, unless they include transaction control. It
+// destroys the unnamed statement and portal.
 func (s *Session) Simple(ctx context.Context, sql string) error {
 	s.env.StatementTime = s.engine.Now()
 	s.interrupted.Store(nil)
@@ -490,7 +490,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	})
 }
 
-// inOne runs n statements, in one transaction unless they say otherwise.
+// inOne runs n statements in one implicit transaction, unless they include transaction control.
 func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, int) (string, error)) error {
 	s.several = n > 1
 	defer func() { s.several = false }()
@@ -509,7 +509,7 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 			return s.fail(ctx, err)
 		}
 		s.log.trace.Result(&s.envs.tracer, tag)
-		// A commit comes before its answer.
+		// Commit before reporting the last statement's completion.
 		if i == n-1 && !s.block {
 			if err := s.windUp(ctx); err != nil {
 				return s.fail(ctx, err)
@@ -526,13 +526,13 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 	return s.Sync(ctx)
 }
 
-// windUp does what an implicit transaction has left to its end. That may take long, so it can be cancelled. As in PostgreSQL,
-// statement_timeout does not count it.
+// windUp runs the deferred work of an implicit transaction before its commit: checks, WITH HOLD cursors and incremental views.
+// That may take long, so it can be cancelled. As in PostgreSQL, statement_timeout does not apply.
 func (s *Session) windUp(ctx context.Context) error {
 	if !s.checks.Pending() && !s.mustHold() && !s.extensions().views.Pending() {
 		return nil
 	}
-	if _, within := ctx.(*interrupt.Context); !within { // else a COMMIT is under way
+	if _, within := ctx.(*interrupt.Context); !within { // otherwise a COMMIT statement is running
 		i := s.statementContext(ctx)
 		ctx = i
 		s.enter(i)
@@ -561,7 +561,7 @@ func (s *Session) throttle(ctx context.Context, xid kv.XID) {
 	})
 }
 
-// enter lets others cancel what the session does from now on, until exit.
+// enter makes the session's work cancellable through i, until exit is called.
 func (s *Session) enter(i *interrupt.Context) {
 	s.mu.Lock()
 	s.mu.running = i
@@ -570,7 +570,7 @@ func (s *Session) enter(i *interrupt.Context) {
 }
 
 func (s *Session) exit(i *interrupt.Context) {
-	s.env.Eval.Context = i.Context // what comes between statements is not cancelled with this one
+	s.env.Eval.Context = i.Context // work between statements is not cancelled with this one
 	s.mu.Lock()
 	s.mu.running = nil
 	s.mu.Unlock()
@@ -578,7 +578,7 @@ func (s *Session) exit(i *interrupt.Context) {
 
 // Sync ends an implicit transaction.
 func (s *Session) Sync(ctx context.Context) error {
-	s.positions = parser.Positions{} // which holds on to the text
+	s.positions = parser.Positions{} // releases the text
 	defer s.endTrace(nil)
 	if s.block {
 		return nil
@@ -587,17 +587,17 @@ func (s *Session) Sync(ctx context.Context) error {
 		return s.fail(ctx, err)
 	}
 	s.closePortals()
-	s.passOn() // their temporary files
+	s.passOn() // the notices about their temporary files
 	if err := s.commit(ctx); err != nil {
 		return s.endTrace(s.translate(ctx, err))
 	}
 	return nil
 }
 
-// Refuse fails the transaction for a message that cannot be acted on (pgwire.Session).
+// Refuse implements pgwire.Session.
 func (s *Session) Refuse(ctx context.Context, why error) error { return s.fail(ctx, why) }
 
-// fail makes an error of the client's and spoils the transaction.
+// fail aborts the transaction after an error, and returns the error for the client.
 func (s *Session) fail(ctx context.Context, err error) error {
 	if err == client.ErrMoved {
 		return err
@@ -618,8 +618,8 @@ func (s *Session) fail(ctx context.Context, err error) error {
 			}
 		}
 		s.failed = true
-		// Others need not wait for the client's ROLLBACK: locks, writes and settings go at once, back
-		// to the last savepoint, and the cursors made since.
+		// Release locks, writes, settings and cursors back to the last savepoint now, so that other sessions need not wait for
+		// the client's ROLLBACK.
 		if n := len(s.savepoints); n > 0 && s.env.Txn != nil {
 			s.closeViews(n - 1)
 			s.vars.RestoreValues(s.savepoints[n-1].vars)
@@ -641,7 +641,7 @@ func (s *Session) fail(ctx context.Context, err error) error {
 	return err
 }
 
-// statement gives a statement its context: cancel, timeout and resource control.
+// statement calls run in a statement's context, which provides cancellation, the timeout and resource control.
 func (s *Session) statement(ctx context.Context, run func(context.Context) error) error {
 	i := s.statementContext(ctx)
 	if t := s.govern(i); t != nil {
@@ -679,14 +679,14 @@ func (s *Session) runStatement(i *interrupt.Context, run func(context.Context) e
 	return err
 }
 
-// passOn gives the client and the log what was heard meanwhile.
+// passOn sends the queued notices to the client and the log.
 func (s *Session) passOn() {
 	for _, notice := range s.heard.Take() {
 		s.notice(notice)
 	}
 }
 
-// Format is how values go out.
+// Format returns the session's context for the input and output of values.
 func (s *Session) Format() *format.Context { return &s.format }
 
 // Encoding is the client's character set; nil is UTF8.

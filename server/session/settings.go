@@ -13,7 +13,7 @@ import (
 	"datapunk/types/charset"
 )
 
-// valueNow is a setting's value, also of those that the transaction or the node has in place of the session.
+// valueNow returns a setting's current value, including settings whose value comes from the transaction or the node.
 func (s *Session) valueNow(d *setting.Setting) string {
 	switch d.Name {
 	case "transaction_isolation":
@@ -65,7 +65,7 @@ func (s *Session) apply(d *setting.Setting) {
 			o.DeadlockAfter = s.current().options.DeadlockAfter
 			s.env.Txn.SetOptions(o)
 		}
-	case "lock_timeout": // it is read at each wait, also by the statements under way
+	case "lock_timeout": // running statements read it at each wait
 		s.settingsNow.lockTimeout = setting.LockTimeout.In(s)
 		for _, x := range s.active {
 			x.env.LockTimeout = s.settingsNow.lockTimeout
@@ -103,7 +103,7 @@ func (s *Session) apply(d *setting.Setting) {
 
 func (s *Session) applyWeakISN() { s.format.Lax.Store(setting.ISNWeak.In(s)) }
 
-// applySetClauses applies those of a function until leave is called, which also runs undo.
+// applySetClauses applies a function's SET clauses until leave is called, which also runs undo.
 func (s *Session) applySetClauses(config []string, undo []func()) (leave func(), err error) {
 	has := func(prefix string) bool {
 		return slices.ContainsFunc(config, func(clause string) bool { return strings.HasPrefix(clause, prefix) })
@@ -115,7 +115,7 @@ func (s *Session) applySetClauses(config []string, undo []func()) (leave func(),
 	if !has("client_min_messages=") {
 		return s.vars.OverrideAll(config, undo)
 	}
-	s.passOn() // a queued notice goes by the level under which it was raised
+	s.passOn() // a queued notice is filtered by the level under which it was raised
 	restore, err := s.vars.OverrideAll(config, undo)
 	if err != nil {
 		return nil, err
@@ -123,7 +123,7 @@ func (s *Session) applySetClauses(config []string, undo []func()) (leave func(),
 	return func() { s.passOn(); restore() }, nil
 }
 
-// fromEncoding brings text of a character set to UTF8.
+// fromEncoding converts text from the named encoding to UTF-8.
 func fromEncoding(name string, text []byte) ([]byte, error) {
 	set := charset.Find(name)
 	if set == nil {

@@ -18,13 +18,14 @@ import (
 // sharedStatement is an entry of the node's plan cache. Sessions run copies of it.
 type sharedStatement struct {
 	scope    plancache.Scope
-	version  uint64    // of the catalog; an entry that refuses to lift a text, or keeps some of its literals, holds in no other
+	version  uint64    // of the catalog; an entry that leaves any literals constant is valid only in this version
 	lift     lift      // of a simple query, without its statement and parameters
-	prepared *Prepared // nil if the text has come only once, or its literals cannot be parameters
+	prepared *Prepared // nil if the text was seen only once, or its literals cannot be parameters
 	plan     atomic.Pointer[cachedPlan]
 }
 
-// sharingScope returns the session's catalog if its statements now mean what they do in other sessions with the same scope, else nil.
+// sharingScope returns the session's scope and catalog. The catalog is nil if its statements could mean something else than in
+// other sessions of that scope.
 func (s *Session) sharingScope() (_ plancache.Scope, _ catalog.Snapshot) {
 	if !s.env.Eval.Uses(optimization.SharedPlans) {
 		return
@@ -73,7 +74,7 @@ func (s *Session) share(key plancache.Key, l lift) {
 	s.engine.plans.Put(key, e, bytes)
 }
 
-// shareParsed shares a prepared statement when its text comes for the second time, which that of many never does.
+// shareParsed shares a prepared statement when its text is seen for the second time. Many texts never are.
 func (s *Session) shareParsed(parsed parsedKey, p *Prepared) {
 	key := plancache.Key{Text: parsed.sql, Declared: parsed.declared}
 	switch e := s.findShared(key); {

@@ -6,11 +6,11 @@ import (
 	"datapunk/executor/spill"
 )
 
-// spareShare is the part of the memory of all statements that one operator may hold while half of it is free, where nobody has
-// set work_mem.
+// spareShare is the divisor of the node's statement memory that gives what one operator may use while half of that is free. It
+// applies only if work_mem is not set.
 const spareShare = 8
 
-// space is the memory and the temporary files of a statement that begins.
+// space returns a new statement's memory account and temporary file space.
 func (s *Session) space() *spill.Space {
 	c := s.current()
 	s.applyFileSettings()

@@ -13,16 +13,17 @@ import (
 	"datapunk/sql/readonly"
 )
 
-// role is what the node is in its cluster.
+// role is the node's role in its cluster.
 type role struct {
 	follows atomic.Bool
-	sure    atomic.Pointer[func(context.Context) error] // of a leader: that it still is
-	changed atomic.Uint64                               // the last redone commit that changed the catalog
+	sure    atomic.Pointer[func(context.Context) error] // on a leader: verifies that it still leads
+	changed atomic.Uint64                               // the last replayed commit that changed the catalog
 
 	processes stats.PeerTable
 }
 
-// Follow makes the engine that of a follower, before it has sessions. What it returns hears what the store redoes.
+// Follow makes the engine a follower's. It must be called before there are sessions. The result must observe the commits that
+// the store replays.
 func (e *Engine) Follow() kv.Watcher {
 	e.role.follows.Store(true)
 	if e.DB != nil {
@@ -31,22 +32,22 @@ func (e *Engine) Follow() kv.Watcher {
 	return e.NewWatcher()
 }
 
-// NewWatcher returns what keeps the engine's memory current with commits that its own sessions have not made.
+// NewWatcher returns a watcher that updates the engine's in-memory state for commits that its own sessions did not make.
 func (e *Engine) NewWatcher() kv.Watcher {
 	return follower.NewWatcher(follower.Node{Catalog: e.Catalog, Rows: &e.tables.Rows, DistSQL: &e.DistSQL, Maintenance: &e.Maintenance,
 		Notifications: &e.notifications, Follows: e.Follows, CatalogChanged: &e.role.changed, LastReplay: &e.Replication.LastReplay})
 }
 
-// Lead lets transactions write from now on. Each statement begins with a call of sure.
+// Lead makes the engine a leader's, so that transactions may write. Each statement first calls sure to verify the leadership.
 func (e *Engine) Lead(sure func(context.Context) error) {
 	e.Confirm(sure)
 	e.role.follows.Store(false)
 }
 
-// Confirm sets what Sure calls.
+// Confirm sets the function that verifies the leadership.
 func (e *Engine) Confirm(sure func(context.Context) error) { e.role.sure.Store(&sure) }
 
-// Sure is an error if the node has led, and another may lead now.
+// Sure returns an error if the node was the leader, but another may be by now.
 func (e *Engine) Sure(ctx context.Context) error {
 	if sure := e.role.sure.Load(); sure != nil {
 		return (*sure)(ctx)
@@ -54,22 +55,23 @@ func (e *Engine) Sure(ctx context.Context) error {
 	return nil
 }
 
-// Follows tells whether the node does.
+// Follows reports whether the node is a follower or a standby.
 func (e *Engine) Follows() bool { return e.role.follows.Load() }
 
 // followsLeader reports whether the node follows a cluster's leader rather than an archive.
 func (e *Engine) followsLeader() bool { return e.Follows() && !e.Replication.OnStandby() }
 
-// Probed marks a session that stays on a follower because it asks what the node is. With only, its first transaction reads
-// nothing else.
+// Probed marks a session that stays on a follower because it asked for the node's role. If only is set, its first transaction
+// reads nothing else.
 func (s *Session) Probed(only bool) { s.standby.Probed, s.standby.CatchUp = only, true }
 
-// Balanced keeps a session read-only for good, so that what it may do does not depend on the node that was chosen for it.
+// Balanced makes a load-balanced session permanently read-only, so that what it may do does not depend on the node chosen for
+// it.
 func (s *Session) Balanced() { s.standby.Balanced = true }
 
 const balancedHint = "Connect with datapunk.balance_reads=off."
 
-// assure begins a statement. A leader that may have lost its place answers nothing, since others may have written since.
+// assure checks that a statement may start. A leader that may have been deposed must not answer, since its data may be stale.
 func (s *Session) assure(ctx context.Context) error {
 	if err := s.checkWorker(); err != nil {
 		return err
@@ -82,7 +84,8 @@ func (s *Session) assure(ctx context.Context) error {
 	return sqlerror.Deposed()
 }
 
-// notOnStandby refuses what even a read-only transaction may do on a leader.
+// notOnStandby refuses an operation that a read-only transaction may perform on a leader, but not on a follower or in a
+// read-only session.
 func (s *Session) notOnStandby(what string) error {
 	if s.onlyReads() {
 		return readonly.Refusal("execute " + what)

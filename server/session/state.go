@@ -10,8 +10,7 @@ import (
 	"datapunk/types"
 )
 
-// state is what the session and its server hold, as the views behind pg_stat_activity
-// and their kin show it (function.State).
+// state implements function.State, for views such as pg_stat_activity.
 type state struct{ s *Session }
 
 // List returns the rows of a set-returning function.
@@ -71,8 +70,8 @@ func (x state) resultTypes() (rows [][]any) {
 	return rows
 }
 
-// readsCatalogs lists the catalogs that the session's statements under way read. Nobody can alter one, so that they take no
-// locks on them, but who looks for locks of this database finds those of his own statement in PostgreSQL.
+// readsCatalogs returns the system catalogs that the session's running statements read. They take no locks on them, since
+// catalogs cannot be altered, but pg_locks must show such locks as PostgreSQL's does.
 func (s *Session) readsCatalogs() []types.OID {
 	var list []types.OID
 	for _, e := range s.active {

@@ -11,7 +11,7 @@ import (
 	"datapunk/server/monitor/stats"
 )
 
-// running notes that a statement begins.
+// running publishes that a statement has started.
 func (s *Session) running(sql string) {
 	s.log.sql, s.log.phase, s.log.node = sql, "", nil
 	c, state := s.current(), "active"
@@ -26,7 +26,7 @@ func (s *Session) running(sql string) {
 	}
 }
 
-// Busy tells whether some session runs a statement.
+// Busy reports whether any session is running a statement.
 func (e *Engine) Busy() bool {
 	e.mu.Lock()
 	sessions := slices.Collect(maps.Values(e.mu.sessions))
@@ -34,10 +34,10 @@ func (e *Engine) Busy() bool {
 	return slices.ContainsFunc(sessions, func(s *Session) bool { return s.Busy() && s.backend.Sender.Load() == nil }) // a sender never ends
 }
 
-// Keepalives are how a connection finds out that the client's machine is gone; 0: as the system does.
+// Keepalives has the TCP keepalive parameters of a connection. 0 selects the system's default.
 type Keepalives struct{ Idle, Interval, Count, Timeout int } // s, s, probes, ms
 
-// OnKeepalives sets who brings them into effect, now and when they change.
+// OnKeepalives sets the callback that applies them. It is called at once, and whenever they change.
 func (s *Session) OnKeepalives(apply func(Keepalives)) {
 	s.onKeepalives = apply
 	apply(s.keepalives())

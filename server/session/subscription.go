@@ -13,7 +13,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Amend is that of subscriber.Session.
+// Amend implements subscriber.Session.
 func (s *Session) Amend(ctx context.Context, id desc.ID, change func(desc.Object) desc.Object) error {
 	s.begin()
 	w, err := s.changes()
@@ -29,7 +29,7 @@ func (s *Session) Amend(ctx context.Context, id desc.ID, change func(desc.Object
 	return nil
 }
 
-// PartitionOf is that of subscriber.Session.
+// PartitionOf implements subscriber.Session.
 func (s *Session) PartitionOf(c catalog.Snapshot, parted *desc.Relation, key []*desc.Column) *desc.Relation {
 	params := s.portals[""].params
 	values := params[len(params)-len(key):]

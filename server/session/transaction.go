@@ -9,10 +9,11 @@ import (
 	"datapunk/server/session/twophase"
 )
 
-// inBlock tells that a statement is no transaction of its own: it stands in a block, in a text of several, or in a function.
+// inBlock reports whether a statement shares its transaction: it is in a transaction block, a query of several statements, or a
+// function.
 func (s *Session) inBlock() bool { return s.block || s.several || s.calls.Inside() }
 
-// alone refuses what commits by itself where it is no transaction of its own.
+// alone refuses a command that manages its own transactions if it would share one, like PostgreSQL's PreventInTransactionBlock.
 func (s *Session) alone(what string) error {
 	switch {
 	case s.block || s.several || len(s.savepoints) > 0:
@@ -23,7 +24,7 @@ func (s *Session) alone(what string) error {
 	return nil
 }
 
-// transaction runs BEGIN, COMMIT and their kin.
+// transaction runs a transaction control statement.
 func (s *Session) transaction(ctx context.Context, n *pg.TransactionStmt) (string, error) {
 	warn := func(code pgerr.Code, message string) {
 		s.notice(&pgerr.Error{Severity: "WARNING", Code: code, Message: message})
@@ -54,7 +55,7 @@ func (s *Session) transaction(ctx context.Context, n *pg.TransactionStmt) (strin
 		s.stopTimeout()
 		if !s.block {
 			warn(pgerr.NoActiveSqlTransaction, "there is no transaction in progress")
-			return "COMMIT", s.Sync(ctx) // what the message's statements before it did
+			return "COMMIT", s.Sync(ctx) // commits the earlier statements of the message
 		}
 		if s.failed {
 			s.closePortals()

@@ -24,13 +24,13 @@ func (o operators) TriggerCondition(t *desc.TriggerDef, table *desc.Relation) (e
 	return e, cols, err
 }
 
-// tableEvent is what a level is of.
+// tableEvent is the key of an op.Level.
 type tableEvent struct {
 	table types.OID
 	event desc.Fires
 }
 
-// Level is what the triggers for statements have done.
+// Level returns the statement-level trigger state for a table and event.
 func (o operators) Level(table types.OID, event desc.Fires, fresh bool) *op.Level {
 	key := tableEvent{table, event}
 	l := o.s.levels[key]
@@ -44,7 +44,7 @@ func (o operators) Level(table types.OID, event desc.Fires, fresh bool) *op.Leve
 	return l
 }
 
-// Lasting begins a list of rows for triggers.
+// Lasting returns a new row buffer for a transition table.
 func (o operators) Lasting(columns []*types.Type) *spill.Rows {
 	space := o.s.space()
 	o.s.lasting = append(o.s.lasting, space)

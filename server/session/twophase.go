@@ -12,14 +12,13 @@ import (
 	"datapunk/server/session/twophase"
 )
 
-// Two-phase commit (docs/decision/009-prepared-transactions.md). kv keeps a prepared
-// transaction, with a note of what the session would have done at its commit.
+// Two-phase commit (docs/decision/009-prepared-transactions.md). kv stores a prepared transaction, with a record of what the
+// session would have done at its commit.
 
 // maxIdentifier is how long the name of a prepared transaction may be.
 const maxIdentifier = 199
 
-// prepareTransaction runs PREPARE TRANSACTION. Whatever comes of it, the session has no
-// transaction afterwards.
+// prepareTransaction runs PREPARE TRANSACTION. Whether it succeeds or not, the session has no transaction afterwards.
 func (s *Session) prepareTransaction(ctx context.Context, name string) (string, error) {
 	if !s.block {
 		s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "there is no transaction in progress"})
@@ -39,7 +38,7 @@ func (s *Session) prepareTransaction(ctx context.Context, name string) (string, 
 	return tag, err
 }
 
-// leaveTransaction makes the transaction a prepared one, which is the session's no more.
+// leaveTransaction prepares the transaction, and detaches it from the session.
 func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	s.begin()
 	if err := s.notOnStandby("PREPARE TRANSACTION"); err != nil {
@@ -112,6 +111,6 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 		return err
 	}
 	s.env.Txn = nil
-	s.vars.Commit() // what SET said stays, whatever becomes of the transaction
+	s.vars.Commit() // SET stays in effect, whatever the transaction's outcome
 	return nil
 }

@@ -43,7 +43,7 @@ type savepoint struct {
 	index    int // in savepoints
 	mark     kv.Savepoint
 	readOnly bool
-	writes   int              // of the catalog writer
+	writes   int              // the catalog writer's mark
 	catalog  catalog.Snapshot // with the transaction's changes, nil without any
 	counts   int
 	checks   deferred.Mark
@@ -86,7 +86,7 @@ func (s *Session) begin() {
 	s.setTxnTimeout(c.txnTimeout)
 }
 
-// snapshot is the catalog as the transaction sees it.
+// snapshot returns the catalog as the transaction sees it.
 func (s *Session) snapshot() (catalog.Snapshot, error) {
 	snapshot, err := s.visibleCatalog()
 	if err != nil {
@@ -139,7 +139,7 @@ func (s *Session) visibleCatalog() (catalog.Snapshot, error) {
 	return s.withLeaving(latest), err
 }
 
-// changes is the transaction's catalog writer.
+// changes returns the transaction's catalog writer, and creates it on first use.
 func (s *Session) changes() (catalog.Writer, error) {
 	if s.standby.Coordinates && !s.env.ReadOnly {
 		return nil, shard.ErrNeedsLeader("DDL")
@@ -157,7 +157,7 @@ func (s *Session) changes() (catalog.Writer, error) {
 	return s.env.CatalogChanges, s.env.CatalogChanges.Refresh()
 }
 
-// flushCatalog writes the descriptors that wait for the transaction's end.
+// flushCatalog writes the descriptors that were buffered until the end of the transaction.
 func (s *Session) flushCatalog(ctx context.Context) error {
 	if s.env.CatalogChanges == nil {
 		return nil

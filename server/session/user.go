@@ -16,8 +16,8 @@ import (
 	"datapunk/types"
 )
 
-// A session has three roles: the one that logged in, the session's user (SET SESSION
-// AUTHORIZATION), and the current one (SET ROLE), whose privileges count.
+// A session has three roles: the login role, the session user (SET SESSION AUTHORIZATION), and the current user (SET ROLE),
+// whose privileges are checked.
 
 // checkpoint runs CHECKPOINT.
 func (s *Session) checkpoint() error {
@@ -48,7 +48,8 @@ func (s *Session) roleNamed(name string) (*desc.Role, catalog.Snapshot) {
 	return r, snapshot
 }
 
-// superuser tells whether the current role is one now. s.user is the role as it was when the session took it.
+// superuser reports whether the current role is a superuser now. s.env.User is only its descriptor from when the session
+// assumed it.
 func (s *Session) superuser() bool {
 	if s.env.CatalogChanges != nil { // the transaction may have made the role, or changed it
 		own, err := s.snapshot()
@@ -67,7 +68,7 @@ func (s *Session) actsAs(r *desc.Role) bool {
 	return s.kind == login.FragmentWorker || s.env.User != nil && s.env.User.OID == r.OID && s.acting == ""
 }
 
-// sessionUser is the role of SET SESSION AUTHORIZATION, or the login.
+// sessionUser returns the role of SET SESSION AUTHORIZATION, or else the login role.
 func (s *Session) sessionUser() *desc.Role {
 	if name, _ := s.vars.Lookup("session_authorization"); name != "" && name != s.login.Name {
 		r, roles := s.roleNamed(name)
@@ -78,8 +79,8 @@ func (s *Session) sessionUser() *desc.Role {
 	return cmp.Or(s.standIn, s.login)
 }
 
-// outerUser is the role of SET ROLE, or the session's user: the current one but in functions that run as
-// somebody else.
+// outerUser returns the role of SET ROLE, or else the session user. That is the current user, except in code that runs as
+// another role.
 func (s *Session) outerUser() *desc.Role {
 	if name, _ := s.vars.Lookup("role"); name != "" && name != "none" {
 		if r, roles := s.roleNamed(name); r != nil && (s.actsAs(r) || privilege.CanSet(roles, s.sessionUser().OID, r.OID)) {
@@ -89,13 +90,14 @@ func (s *Session) outerUser() *desc.Role {
 	return s.sessionUser()
 }
 
-// What runs for somebody else may not become a third one: it would get back the rights of who called it.
+// The values of Session.acting. Code that runs as another role may not change roles, since it could regain its caller's
+// privileges.
 const (
 	asDefiner  = "security-definer function"
-	restricted = "security-restricted operation" // whose code nobody asked for: that of an index, say
+	restricted = "security-restricted operation" // code that the user did not call, such as an index expression
 )
 
-// steadfast refuses to change who the user is while the session acts for somebody else.
+// steadfast refuses to set role or session_authorization while the session runs as another role.
 func (s *Session) steadfast(name string) error {
 	if key := strings.ToLower(name); s.acting != "" && (key == "role" || key == "session_authorization") {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "cannot set parameter \"%s\" within %s", key, s.acting)
@@ -140,8 +142,8 @@ func (s *Session) forMaintenance(owner types.OID) (restore func()) {
 	}
 }
 
-// forConstraint lets a statement of a constraint run as the owner of its table, until restore. Policies
-// do not keep rows from it, even if they hold for the owner.
+// forConstraint runs a constraint's statements as the owner of its table, until restore is called. Row security does not apply
+// to them, even if it is forced.
 func (s *Session) forConstraint(owner types.OID) (restore func()) {
 	user, acting, unforced := s.env.User, s.acting, s.unforced
 	if snapshot, err := s.snapshot(); err == nil && snapshot.Role(owner) != nil {
@@ -189,7 +191,7 @@ func (s *Session) become() {
 	}
 }
 
-// verifier returns what the catalog keeps of a password, according to password_encryption.
+// verifier returns the verifier to store for a password, according to password_encryption.
 func (s *Session) verifier(role, password string) (string, error) {
 	if setting.PasswordEncryption.In(s) == "md5" {
 		password = auth.HashMD5(role, password)

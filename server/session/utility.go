@@ -24,7 +24,7 @@ import (
 	"datapunk/sql/stmt"
 )
 
-// utility runs what is no query.
+// utility runs a utility statement.
 func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement) (string, error) {
 	if err := s.unrestricted(st.Node); err != nil {
 		return "", err
@@ -122,7 +122,7 @@ func (e *Engine) clusterVersion() clusterversion.Version {
 	return ext.ClusterVersion(e.Host).Active
 }
 
-// ddl makes an executor of changes to the catalog.
+// ddl returns an executor for DDL statements.
 func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 	if s.calls.Depth() > 0 {
 		s.task().StopReclaiming() // an index expression may create and fill tables

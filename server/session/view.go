@@ -10,7 +10,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// takeView returns the snapshot for a run: that of the caller within a function that is not volatile, and else a new one.
+// takeView returns the snapshot for a run: the caller's within a non-volatile function, and otherwise a new one.
 func (x *execution) takeView(ctx context.Context) (view kv.View, err error) {
 	s := x.session
 	if x.lent = s.calls.Borrows() && !s.newest; x.lent {

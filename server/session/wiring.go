@@ -77,7 +77,7 @@ type envs struct {
 	views     incremental.Env
 	walsender command.Env
 
-	// What running SQL calls.
+	// Services that running SQL calls.
 	checks      deferred.Env
 	domains     domain.Env
 	fileSource  filesource.Env

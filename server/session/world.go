@@ -34,7 +34,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// The types below are the session as functions see it (function.Env).
+// The types in this file implement the interfaces of function.Env and op.Session for a session.
 
 type clock struct{ s *Session }
 
@@ -60,7 +60,7 @@ func (e *Engine) sleep(ctx context.Context, micros int64) error {
 	}
 }
 
-// after calls fn once, later; the returned function stops that.
+// after calls fn once after ms milliseconds. The returned function cancels that.
 func (e *Engine) after(ms int64, fn func()) func() bool {
 	return time.AfterFunc(time.Duration(ms)*time.Millisecond, fn).Stop
 }
@@ -129,25 +129,26 @@ func (a activity) Export() (string, error) {
 
 func (a activity) Unheard() float64 { return a.s.engine.notifications.Usage() }
 
-// runner runs SQL of the server's own within the current transaction. It sees rows that came after
-// the transaction's snapshot too, since they refer to others no less.
+// runner implements function.Runner. Its internal statements run in the current transaction, but also see rows committed after
+// its snapshot, since constraints hold for those too.
 type runner struct{ s *Session }
 
-// Query runs a statement of the server's own. It is bound with a superuser's privileges and in pg_catalog alone, but it runs as
-// the current role: a user's cast function, say, gains nothing by being called from it.
+// Query runs an internal statement. It is bound with a superuser's privileges and with only pg_catalog in the search path. It
+// runs as the current role, so a user's cast function, for example, gains no privileges from it.
 func (r runner) Query(sql string, params []*vector.Vector, fn func(row []*vector.Vector, i int) error) error {
 	return r.kept(ownKey{sql, types.PgCatalog}, params, fn)
 }
 
-// For runs statements that name all schemas, since what they set off looks names up as the session does.
+// For runs a constraint's statement. That must qualify all names, since the triggers that it fires need the session's search
+// path.
 func (r runner) For(owner types.OID, sql string, params []*vector.Vector, fn func(row []*vector.Vector, i int) error) error {
 	defer r.s.forConstraint(owner)()
-	r.s.calls.EnterTrigger() // it is a trigger that runs them in PostgreSQL
+	r.s.calls.EnterTrigger() // PostgreSQL runs these statements in a trigger
 	defer r.s.calls.LeaveTrigger()
 	return r.kept(ownKey{sql, 0}, params, fn)
 }
 
-// Select runs a query as the user. Places in errors are in its text.
+// Select runs a query as the user. Error positions refer to its text.
 func (r runner) Select(sql string, check func([]types.Field) error, fn func(row []*vector.Vector, i int) error) error {
 	if err := r.s.calls.Deeper(); err != nil {
 		return err
@@ -215,14 +216,14 @@ func (r runner) Fetch(name string, count int64, check func([]types.Field) error,
 	return err
 }
 
-// ownKey is a statement of the server's own, and the schema of its names, or 0 if it tells that of each.
+// ownKey is the cache key of an internal statement: its text, and the schema in which its names are resolved, or 0 if they are
+// all qualified.
 type ownKey struct {
 	sql    string
 	schema types.OID
 }
 
-// kept runs one statement of the server's own. It is kept with its plan, since the next row often asks
-// for it again.
+// kept runs an internal statement. It caches the statement and its plan, since the next row often needs it again.
 func (r runner) kept(key ownKey, params []*vector.Vector, fn func(row []*vector.Vector, i int) error) error {
 	l := &r.s.lifts
 	p := l.own[key]
@@ -254,7 +255,7 @@ func (r runner) kept(key ownKey, params []*vector.Vector, fn func(row []*vector.
 // longArray is the size in bytes of a first parameter, such as a set of keys, from which a statement gets a custom plan.
 const longArray = 4 << 10
 
-// run runs a statement; check, if there is one, sees its columns first.
+// run runs a statement. If check is not nil, it first receives the result's columns.
 func (r runner) run(p *Prepared, params []*vector.Vector, check func([]types.Field) error, fn func(row []*vector.Vector, i int) error) error {
 	r.s.calls.Enter(text(p.sql))
 	defer r.s.calls.Leave()
@@ -274,7 +275,7 @@ func (r runner) run(p *Prepared, params []*vector.Vector, check func([]types.Fie
 			return err
 		}
 	}
-	var refused error // by fn, and no error of the statement
+	var refused error // an error from fn rather than from the statement
 	_, err = x.fetch(0, func(b *vector.Batch) error {
 		for k := range b.Rows() {
 			if refused = fn(b.Cols, b.Row(k)); refused != nil {
@@ -292,7 +293,7 @@ func (r runner) run(p *Prepared, params []*vector.Vector, check func([]types.Fie
 	return nil
 }
 
-// text is SQL of the server's own as the context of errors.
+// text is an internal statement as a line of an error's context.
 type text string
 
 func (t text) Where() string { return "SQL statement \"" + string(t) + "\"" }
@@ -307,11 +308,11 @@ func (r random) Uint64() uint64   { return r.s.random.Uint64() }
 func (r random) Normal() float64  { return r.s.random.NormFloat64() }
 func (r random) Bytes(b []byte) {
 	if _, err := io.ReadFull(r.s.engine.Entropy, b); err != nil {
-		panic(err) // the source of the system does not fail
+		panic(err) // the system's entropy source does not fail
 	}
 }
 
-// operators is the session as operators see it (op.Session).
+// operators adapts a Session to op.Session.
 type operators struct{ s *Session }
 
 func (o operators) RowCount(storage uint32, inserted, updated, deleted int64) {
@@ -388,7 +389,7 @@ func (o operators) Stored(text string, table *desc.Relation) (expr.Expr, []logic
 	return e, cols, err
 }
 
-// ChangeCatalog does what a superuser wrote into a system catalog.
+// ChangeCatalog applies a superuser's direct change to a system catalog.
 func (o operators) ChangeCatalog(ctx context.Context, table *desc.Relation, old, new []*vector.Vector) error {
 	w, err := o.s.changes()
 	if err != nil {
@@ -415,7 +416,7 @@ func (o operators) ObserveInsert(ctx context.Context, t *desc.Relation, estimate
 	return o.s.Maintenance().ObserveInsert(ctx, t, estimate)
 }
 
-// Segments is op.Session's.
+// Segments implements op.Session.
 func (o operators) Segments(t *desc.Relation, view kv.View) *column.Table {
 	if old, ok := view.(*asof.View); ok && old.Corrects(kv.StorageID(t.Storage)) {
 		return nil
