@@ -15,16 +15,16 @@ import (
 	"datapunk/types/vector"
 )
 
-// place is how WHERE CURRENT OF finds the row that a cursor is at: by its row locks, or
-// if it has none, by the one table that it reads row for row, or the one family.
+// place tracks a cursor's current row for WHERE CURRENT OF. It uses the query's row locks or, without any, the scans of the
+// single table or inheritance tree that it reads row by row.
 type place struct {
-	scans  map[plan.Node]bool // whose rows are the cursor's, or nil
-	scan   *scan.Table        // that of them which has given a row last
+	scans  map[plan.Node]bool // the scans whose rows are the cursor's, or nil
+	scan   *scan.Table        // the scan that returned the last row
 	locks  []*flow.LockRows
 	locked []*plan.LockRows
 }
 
-// key is that of the row which a scan has given last.
+// key returns the key of the last row that a scan returned.
 func (p *place) key() []byte {
 	if p.scan == nil {
 		return nil
@@ -32,7 +32,7 @@ func (p *place) key() []byte {
 	return p.scan.Current()
 }
 
-// followed is a scan that tells its cursor when it gives rows.
+// followed wraps a scan, and records in its cursor when it returns rows.
 type followed struct {
 	*scan.Table
 	node  plan.Node
@@ -47,7 +47,7 @@ func (f followed) Next(budget int) (*vector.Batch, error) {
 	return b, err
 }
 
-// Follow stands around the making of the operators of the cursor's query. It notes the operators that know which row is the current one.
+// Follow wraps each operator of the cursor's query as it is built. It records those that know the current row.
 func (c *Declared) Follow(n plan.Node, o op.Operator) op.Operator {
 	switch x := o.(type) {
 	case *scan.Table:
@@ -60,7 +60,7 @@ func (c *Declared) Follow(n plan.Node, o op.Operator) op.Operator {
 	return o
 }
 
-// Watch comes between Follow and Open. It finds the scans of a plan if each of its rows is a row of one of them.
+// Watch is called between Follow and Open. It finds the scans of a plan whose rows each come from exactly one of them.
 func (c *Declared) Watch(n plan.Node) {
 	scans := map[plan.Node]bool{}
 	var visit func(n plan.Node) bool
@@ -85,7 +85,7 @@ func (c *Declared) Watch(n plan.Node) {
 	}
 }
 
-// scanOf is a scan of a table in a plan that is fn's, or nil.
+// scanOf returns a scan of a table in a plan that satisfies fn, or nil.
 func scanOf(root plan.Node, table types.OID, fn func(*plan.Scan) bool) (found *plan.Scan) {
 	plan.Walk(root, func(n plan.Node) {
 		if x, ok := n.(*plan.Scan); ok && x.Table.OID == table && fn(x) {
@@ -95,7 +95,7 @@ func scanOf(root plan.Node, table types.OID, fn func(*plan.Scan) bool) (found *p
 	return found
 }
 
-// keyIn is a key if it is one of the table that a scan reads, else nil.
+// keyIn returns key if it belongs to the table that a scan reads, and otherwise nil.
 func keyIn(x *plan.Scan, key []byte) []byte {
 	if bytes.HasPrefix(key, kv.StoragePrefix(nil, kv.StorageID(x.Table.Storage))) {
 		return key
@@ -103,8 +103,8 @@ func keyIn(x *plan.Scan, key []byte) []byte {
 	return nil
 }
 
-// CurrentRow is the key of the row of a table that the cursor is at, for WHERE CURRENT OF. It is nil if the row is another table's.
-// root is the plan of the cursor's query.
+// CurrentRow returns the key of the cursor's current row in a table, for WHERE CURRENT OF. It returns nil if the row belongs to
+// another table. root is the plan of the cursor's query.
 func (c *Declared) CurrentRow(name string, root plan.Node, table types.OID, tableName string) ([]byte, error) {
 	wrong := func(format string, args ...any) error {
 		return pgerr.Newf(pgerr.InvalidCursorState, format, args...)

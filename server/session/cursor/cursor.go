@@ -1,11 +1,11 @@
-// Package cursor is a place in the rows of a query, which FETCH and MOVE change. A Declared cursor has the options of
-// DECLARE too, and knows the row of WHERE CURRENT OF.
+// Package cursor implements a position in a query's result, which FETCH and MOVE change. A Declared cursor adds the options of
+// DECLARE, and tracks the row for WHERE CURRENT OF.
 //
-// A cursor reads no more of its Source than it is asked for. One that may go back, or that outlives its transaction, keeps the
-// rows that it has read: in memory up to work_mem, and then in a temporary file.
+// A cursor reads only as much of its Source as is requested. A scrollable or holdable cursor stores the rows that it has read,
+// in memory up to work_mem and then in a temporary file.
 //
-// Invariant: rows count from 1, in the order of the query. The place is 0 before the first row, and one more than there are
-// rows behind the last.
+// Invariant: rows are numbered from 1 in query order. The position is 0 before the first row, and the row count plus 1 after
+// the last.
 package cursor
 
 import (
@@ -17,33 +17,33 @@ import (
 	"datapunk/types/vector"
 )
 
-// Out takes rows, which live until it returns.
+// Out receives rows, which are valid until it returns.
 type Out = func(*vector.Batch) error
 
-// Source is a query under way.
+// Source is a running query.
 type Source interface {
-	// Types are those of its columns.
+	// Types returns the types of its columns.
 	Types() []*types.Type
-	// Fetch gives up to limit rows (0: all), and tells whether the query is at its end.
+	// Fetch passes up to limit rows to out, or all if limit is 0. It reports whether the query has ended.
 	Fetch(limit int64, out Out) (ended bool, err error)
-	// Reversible tells whether PostgreSQL would read the query backwards, and whether it gives the same rows after Restart.
+	// Reversible reports whether PostgreSQL could run the query backwards, and Restart would produce the same rows.
 	Reversible() bool
 	Restart()
-	// Space makes memory and files for rows that are kept. The cursor closes it.
+	// Space returns memory and temporary files for stored rows. The cursor closes it.
 	Space() *spill.Space
 }
 
-// Scroll is what a cursor was declared as.
+// Scroll is a cursor's SCROLL option.
 type Scroll uint8
 
-// Unsaid goes back if its Source is reversible.
+// A cursor without the option (Unsaid) can move backwards if its Source is reversible.
 const (
 	Unsaid Scroll = iota
 	Both          // SCROLL
 	Ahead         // NO SCROLL
 )
 
-// Direction is that of FETCH.
+// Direction is the direction of FETCH.
 type Direction uint8
 
 // The directions.
@@ -57,12 +57,12 @@ const (
 // All is the count of FETCH ALL.
 const All = math.MaxInt64
 
-// Cursor is the place.
+// Cursor is a position in the rows of a Source.
 type Cursor struct {
-	source Source        // nil once the query is over and its rows are kept
-	key    func() []byte // of the row that the source gave last, or nil
+	source Source        // nil once the query has ended and its rows are stored
+	key    func() []byte // returns the key of the source's last row; may be nil
 	scroll Scroll
-	kept   *kept // nil: rows pass through
+	kept   *kept // the stored rows; nil if rows are streamed
 	have   int64 // rows read
 	at     int64
 	ended  bool // all rows are read
@@ -70,7 +70,7 @@ type Cursor struct {
 	out, counting Out
 }
 
-// New opens a cursor. key, if not nil, tells the key of the row that the source gave last.
+// New opens a cursor. key, if not nil, returns the key of the source's last row.
 func New(source Source, scroll Scroll, key func() []byte) *Cursor {
 	c := &Cursor{source: source, scroll: scroll, key: key}
 	if scroll == Both {
@@ -79,7 +79,7 @@ func New(source Source, scroll Scroll, key func() []byte) *Cursor {
 	return c
 }
 
-// Over opens a cursor on the rows of a statement that is over; rows is nil if there are none.
+// Over opens a cursor on the rows of a finished statement. rows is nil if there are none.
 func Over(rows *vector.Batch, scroll Scroll) *Cursor {
 	c := &Cursor{scroll: scroll, ended: true, kept: &kept{}}
 	if rows != nil {
@@ -88,22 +88,22 @@ func Over(rows *vector.Batch, scroll Scroll) *Cursor {
 	return c
 }
 
-// Close forgets the rows that are kept.
+// Close releases the stored rows.
 func (c *Cursor) Close() {
 	if c.kept != nil {
 		c.kept.close()
 	}
 }
 
-// GoesBack tells whether FETCH may go backwards.
+// GoesBack reports whether FETCH may go backwards.
 func (c *Cursor) GoesBack() bool {
 	return c.scroll == Both || c.scroll == Unsaid && c.source != nil && c.source.Reversible()
 }
 
-// OnRow tells whether the cursor is neither before the first row nor behind the last.
+// OnRow reports whether the cursor is on a row, rather than before the first or after the last.
 func (c *Cursor) OnRow() bool { return c.at > 0 && c.at <= c.have }
 
-// Key is the key of the row that the cursor is on. New must have been given a way to tell it.
+// Key returns the key of the current row. The cursor must have been created with a key function.
 func (c *Cursor) Key() ([]byte, error) {
 	if c.kept != nil {
 		return c.kept.key(c.at)
@@ -111,7 +111,7 @@ func (c *Cursor) Key() ([]byte, error) {
 	return c.key(), nil
 }
 
-// Drain runs the query to its end, and keeps the rows that the cursor can still come to.
+// Drain runs the query to its end, and stores the rows that the cursor can still reach.
 func (c *Cursor) Drain() error {
 	if c.kept == nil {
 		c.keep()
@@ -136,8 +136,8 @@ func (c *Cursor) Hold() error {
 	return nil
 }
 
-// Move goes in a direction, and gives out the rows that it passes; of Absolute and Relative, the one that it comes to. It
-// returns how many. out may be nil.
+// Move moves the cursor, and passes the rows that it traverses to out, which may be nil. Absolute and Relative pass only the
+// row that they reach. It returns the number of rows.
 func (c *Cursor) Move(direction Direction, count int64, out Out) (int64, error) {
 	switch direction {
 	case Backward:
@@ -169,10 +169,11 @@ func (c *Cursor) Move(direction Direction, count int64, out Out) (int64, error) 
 	return c.seek(c.at, out) // the current row again
 }
 
-// keep begins to keep the rows that are read from now on.
+// keep starts storing the rows that are read.
 func (c *Cursor) keep() { c.kept = newKept(c.source, c.have, c.key != nil) }
 
-// scrollable makes the cursor one that can go back, if it may. One that was not declared so reads its rows again, and keeps them.
+// scrollable enables backward movement, if that is allowed. A cursor that was not declared SCROLL restarts its query, and
+// stores the rows.
 func (c *Cursor) scrollable() error {
 	if !c.GoesBack() {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cursor can only scan forward").
@@ -206,7 +207,7 @@ func (c *Cursor) read(n int64) error {
 	return nil
 }
 
-// forward goes on by up to n rows.
+// forward advances by up to n rows.
 func (c *Cursor) forward(n int64, out Out) (int64, error) {
 	if c.kept == nil {
 		return c.pass(n, out)
@@ -220,7 +221,7 @@ func (c *Cursor) forward(n int64, out Out) (int64, error) {
 	return passed, c.kept.give(from+1, passed, 1, out)
 }
 
-// pass goes on by up to n rows that are not kept.
+// pass advances by up to n rows without storing them.
 func (c *Cursor) pass(n int64, out Out) (int64, error) {
 	if c.ended {
 		c.at = c.have + 1
@@ -237,7 +238,7 @@ func (c *Cursor) pass(n int64, out Out) (int64, error) {
 	count := c.counting
 	var err error
 	if c.key != nil && limit > 1 {
-		// The last row comes by itself, so that its key is known.
+		// Fetch the last row separately, so that its key is known.
 		if c.ended, err = c.source.Fetch(limit-1, count); err == nil && !c.ended {
 			c.ended, err = c.source.Fetch(1, count)
 		}
@@ -257,7 +258,7 @@ func (c *Cursor) count(b *vector.Batch) error {
 	return c.out(b)
 }
 
-// backward goes back to a place.
+// backward moves back to a position.
 func (c *Cursor) backward(to int64, out Out) (int64, error) {
 	if err := c.scrollable(); err != nil {
 		return 0, err
@@ -268,7 +269,7 @@ func (c *Cursor) backward(to int64, out Out) (int64, error) {
 	return passed, c.kept.give(from-1, passed, -1, out)
 }
 
-// seek goes to a row and gives it alone.
+// seek moves to a row, and passes only that row to out.
 func (c *Cursor) seek(to int64, out Out) (int64, error) {
 	if to <= c.at && c.at > 0 {
 		if err := c.scrollable(); err != nil {

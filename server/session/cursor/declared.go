@@ -11,7 +11,7 @@ import (
 	"datapunk/types/datetime"
 )
 
-// Options are those of DECLARE.
+// Options is a set of options of DECLARE.
 type Options int32
 
 // The options, with the bits that the grammar gives them.
@@ -24,25 +24,25 @@ const (
 	WithHold
 )
 
-// Directions are those of the grammar.
+// Directions maps the parser's directions to this package's.
 var Directions = map[pg.FetchDirection]Direction{pg.FetchDirection_FETCH_FORWARD: Forward, pg.FetchDirection_FETCH_BACKWARD: Backward,
 	pg.FetchDirection_FETCH_ABSOLUTE: Absolute, pg.FetchDirection_FETCH_RELATIVE: Relative}
 
-// Declared is a cursor as a session has it: made by DECLARE or by a function, or for a portal whose rows are read in parts.
+// Declared is a session's cursor. It comes from DECLARE, from a function, or from a portal whose rows are read in parts.
 type Declared struct {
 	*Cursor
 	Options Options
 	Made    datetime.Timestamp
-	Failed  bool          // an error came of it
+	Failed  bool          // it has raised an error
 	Pinned  bool          // a function's loop reads it
-	Fields  []types.Field // as functions see them, once one asks
+	Fields  []types.Field // the columns as functions see them; set on first use
 	place   place
 }
 
-// Held tells a cursor WITH HOLD.
+// Held reports whether the cursor was declared WITH HOLD.
 func (c *Declared) Held() bool { return c.Options&WithHold != 0 }
 
-// Fits refuses a query with row locks where the options would need its rows to be kept.
+// Fits refuses a query with row locks if the options require its rows to be stored.
 func (c *Declared) Fits(root plan.Node) error {
 	if c.Options&(WithHold|MayScroll|Insensitive) == 0 || !LocksRows(root) {
 		return nil
@@ -73,7 +73,7 @@ func (c *Declared) Open(source Source) {
 	c.Cursor = New(source, scroll, key)
 }
 
-// LocksRows tells a plan with FOR UPDATE or the like.
+// LocksRows reports whether a plan has a row-locking clause.
 func LocksRows(n plan.Node) bool {
 	if _, ok := n.(*plan.LockRows); ok {
 		return true
@@ -81,8 +81,8 @@ func LocksRows(n plan.Node) bool {
 	return slices.ContainsFunc(n.Inputs(), LocksRows)
 }
 
-// Reversible tells a plan that PostgreSQL can run backwards, if it gives the same rows
-// again. What is below a sort does not matter.
+// Reversible reports whether PostgreSQL could run a plan backwards, and running it again gives the same rows. The input of a
+// sort does not matter.
 func Reversible(root plan.Node) bool {
 	again := true
 	plan.Walk(root, func(n plan.Node) {

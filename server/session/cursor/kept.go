@@ -6,17 +6,17 @@ import (
 	"datapunk/types/vector"
 )
 
-// kept are the rows that a cursor has read.
+// kept stores the rows that a cursor has read.
 type kept struct {
 	space  *spill.Space
-	before int64 // rows that were read earlier, and are gone
+	before int64 // the number of earlier rows that were not stored
 	rows   list
-	keys   list // of the rows in their table, if these are known
+	keys   list // the rows' keys in their table, if known
 	one    *vector.Vector
 	sel    []int32
 }
 
-// list is rows, and the place where they were read last.
+// list is a row buffer with its read position.
 type list struct {
 	*spill.Rows
 	reader *spill.Cursor
@@ -53,7 +53,7 @@ func (k *kept) add(b *vector.Batch, key func() []byte) error {
 	return k.rows.Add(b.Cols, b.Selection(nil))
 }
 
-// key is that of a row. It is the caller's.
+// key returns a copy of a row's key.
 func (k *kept) key(row int64) ([]byte, error) {
 	i, err := k.keys.reader.At(int(row - k.before - 1))
 	if err != nil {
@@ -69,7 +69,7 @@ func (k *kept) forgetKeys() {
 	}
 }
 
-// give passes n rows on, from the first one on in steps of 1 or -1.
+// give passes n rows to out, starting at first and moving by step, which is 1 or -1.
 func (k *kept) give(first, n int64, step int, out Out) error {
 	r := k.rows.reader
 	for row := int(first - k.before - 1); n > 0 && out != nil; {
