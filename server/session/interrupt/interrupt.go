@@ -11,8 +11,9 @@ import (
 // Context is the context of a session's statements: one for all of them, until one
 // is cancelled, since making a context for each would cost as much as a point lookup.
 //
-// A handler of PL/pgSQL may catch a cancel, and then the statement goes on. So unlike other contexts this one can come back to life.
-// Only the session's goroutine can bear that. Other goroutines and derived contexts take the part that cannot: see function.Pinned.
+// Context is a statement's context. A PL/pgSQL handler may catch a cancellation, after which the statement continues. So unlike
+// other contexts, this one can be revived. Only the session's goroutine tolerates that; other goroutines and derived contexts
+// must use function.Pinned, which stays cancelled.
 type Context struct {
 	context.Context                 // parent, with the session's wait.Tracker
 	parent          context.Context // the connection's
@@ -32,7 +33,7 @@ type life struct {
 // Done is closed when the statement is to stop.
 func (l *life) Done() <-chan struct{} { return l.done }
 
-// Err is why, as the statement's error; context.Cause finds it too.
+// Err returns the statement's error that caused the cancellation. context.Cause returns it too.
 func (l *life) Err() error {
 	if cause := l.cause.Load(); cause != nil {
 		return *cause
@@ -50,13 +51,13 @@ func New(parent context.Context, waits *wait.Tracker) *Context {
 
 func (i *Context) revive() { i.now.Store(&life{Context: i.Context, done: make(chan struct{})}) }
 
-// Done is that of the present life.
+// Done implements context.Context, for the period since the last revival.
 func (i *Context) Done() <-chan struct{} { return i.now.Load().done }
 
-// Err is that of the present life.
+// Err implements context.Context, for the period since the last revival.
 func (i *Context) Err() error { return i.now.Load().Err() }
 
-// Pinned is for function.Pinned.
+// Pinned implements function.Pinned.
 func (i *Context) Pinned() context.Context { return i.now.Load() }
 
 // Cancel ends the running statement.

@@ -14,7 +14,7 @@ import (
 	"datapunk/sql/stmtenv"
 )
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	// ClusterBackends returns the visible sessions of all nodes.
