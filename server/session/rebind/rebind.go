@@ -16,7 +16,7 @@ import (
 	"datapunk/types/format"
 )
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	Settings *guc.Values
