@@ -17,14 +17,14 @@ import (
 	"datapunk/types"
 )
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	Follower *follower.State
 }
 
-// Exports are the snapshots that other transactions may read too, as the jobs of pg_dump do.
-// Who exports one keeps a view of it open until the transaction's end.
+// Exports holds the exported snapshots, which other transactions such as pg_dump's workers may import. The exporter keeps a
+// view open until its transaction ends.
 type Exports struct {
 	mu struct {
 		sync.Mutex
@@ -119,7 +119,7 @@ func (x *Exports) Import(ctx context.Context, env *Env, name string) error {
 	return ReadAt(ctx, env.Txn, e.view.Snapshot())
 }
 
-// ReadAt makes a snapshot the transaction's. Somebody else holds it open meanwhile.
+// ReadAt makes a transaction use a snapshot, which its exporter must keep open meanwhile.
 func ReadAt(ctx context.Context, txn kv.Txn, snapshot kv.Timestamp) error {
 	o := txn.Options()
 	o.Snapshot = snapshot
@@ -132,12 +132,12 @@ func ReadAt(ctx context.Context, txn kv.Txn, snapshot kv.Timestamp) error {
 	return nil
 }
 
-// Withdraw ends what the transaction of a session has exported.
+// Withdraw removes the snapshots that a session's transaction has exported.
 func (x *Exports) Withdraw(pid int32) {
 	x.remove(func(_ string, e exported) bool { return e.pid == pid })
 }
 
-// Loan is a snapshot that a new slot has exported. It is there until the connection's next command.
+// Loan is the snapshot that a new replication slot has exported. It is valid until the connection's next command.
 type Loan struct {
 	Name    string
 	session kv.Session

@@ -12,8 +12,8 @@ import (
 	"datapunk/types/datetime"
 )
 
-// With datapunk.as_of each transaction reads the rows and the catalog of a moment, and writes nothing. The store has what
-// was there for as long as datapunk.history says.
+// With datapunk.as_of, each transaction is read-only, and reads the rows and the catalog of a past point in time. The store
+// retains history for the period in datapunk.history.
 
 const (
 	asOfSetting = "datapunk.as_of"
@@ -22,7 +22,7 @@ const (
 
 // Past is the moment that a session reads.
 type Past struct {
-	Fixed   kv.Timestamp // by the node itself, in place of the setting; 0: none
+	Fixed   kv.Timestamp // set by the node to override the setting; 0 if not
 	At      kv.Timestamp // of the open transaction, 0: it reads the present
 	read    kv.Timestamp // of catalog
 	catalog catalog.Snapshot
@@ -37,7 +37,7 @@ func CheckAsOf(env *Env, d *setting.Setting, value string) (string, error) {
 	if at > env.Now() || at <= datetime.TimestampOf(time.Unix(0, 0)) {
 		return "", guc.InvalidValue(d, value).WithDetail("It has to be a moment of the past.")
 	}
-	if env.InBlock() { // the statements after it would go on reading the present
+	if env.InBlock() { // the following statements would still read the present
 		return "", env.PreventInBlock("SET " + asOfSetting)
 	}
 	return at.GoTime().Format(asOfLayout), nil
