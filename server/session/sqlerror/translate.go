@@ -18,7 +18,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	Backends        func() []*stats.Backend
