@@ -18,7 +18,7 @@ import (
 	"datapunk/types/datetime"
 )
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	Tally *tally.Session
