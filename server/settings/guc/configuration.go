@@ -51,8 +51,8 @@ type generation struct {
 	below          *generation // the node's own settings, if these include the cluster's
 }
 
-// Configure checks the settings that a node is started with, and reads the file main, "" for that in its data directory, and what
-// ALTER SYSTEM wrote there.
+// Configure validates a node's startup settings, and reads its configuration file and what ALTER SYSTEM wrote. main is the
+// file's path, or "" for the one in the data directory.
 func Configure(given map[string]string, main, data string, clock func() datetime.Timestamp) (*Configuration, error) {
 	c := &Configuration{clock: clock, main: cmp.Or(main, filepath.Join(data, config.MainFile)), path: filepath.Join(data, config.AutoFile), start: map[string]string{}}
 	for _, path := range []*string{&c.main, &c.path} {
@@ -91,7 +91,7 @@ func validateGlobal(name, value string) (string, error) {
 		return value, nil
 	}
 	switch d.Name {
-	case "role", "session_authorization": // there is nobody yet
+	case "role", "session_authorization": // no session exists yet
 		return "", pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"%s\": \"%s\"", d.Name, value)
 	case readonly.Setting, conceal.Setting: // it would apply to the server's own work too
 		return "", pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" can only be set by a client when it connects", d.Name)
@@ -105,7 +105,7 @@ func validateGlobal(name, value string) (string, error) {
 	return new(Values).validate(d, value)
 }
 
-// fileEntry is an entry of the file, and what became of it.
+// fileEntry is an entry of a configuration file, with the outcome of applying it.
 type fileEntry struct {
 	config.Entry
 	key, normal string

@@ -20,7 +20,7 @@ import (
 	"datapunk/types/datetime"
 )
 
-// Env is the statement environment, with what else this package needs from its session.
+// Env extends the statement environment with this package's other dependencies on the session.
 type Env struct {
 	*stmtenv.Env
 	Results func() client.Results
@@ -51,7 +51,7 @@ type Values struct {
 	generation *generation    // of node, when it was last read
 	zone       *datetime.Zone // the default of TimeZone, or nil
 
-	values         map[string]string // those that somebody has set
+	values         map[string]string // the explicitly set values
 	marked         map[string]string // a copy of values that Marks share, or nil
 	initial        map[string]string // values at the start of the session
 	sources        map[string]string // pg_settings.source of the initial values that are not the node's
@@ -113,7 +113,7 @@ func (g *Values) Lookup(key string) (value string, set bool) {
 	return value, set
 }
 
-// All iterates over the values that somebody has set.
+// All iterates over the explicitly set values.
 func (g *Values) All() iter.Seq2[string, string] { return maps.All(g.values) }
 
 // FollowsNode reports whether a reload changes the setting for this session.
@@ -188,8 +188,8 @@ func (g *Values) checkCustom(name string, value *string) error {
 	return g.env.CheckCustom(strings.ToLower(name), *value)
 }
 
-// set changes a setting; local lasts until the transaction's end. start is for the
-// startup message, which may set what clients cannot change later.
+// set changes a setting. A local value lasts until the transaction ends. start marks the startup message, which may set
+// parameters that clients cannot change later.
 func (g *Values) set(name, value string, local, start bool) error {
 	if err := g.env.CheckRoleFixed(name); err != nil {
 		return err
@@ -235,7 +235,7 @@ func (g *Values) assign(name, value string, local, start bool) error {
 		g.setExplicit(key, true)
 	}
 	old := g.Setting(key)
-	_, set := g.values[key] // that somebody has chosen the default counts too: see current.limited
+	_, set := g.values[key] // explicitly choosing the default counts too: see current.limited
 	if _, passing := g.locals[key]; set && old == normal && !local && !passing {
 		return nil
 	}

@@ -15,7 +15,7 @@ func Level(settings setting.Source) compat.Level {
 	return level
 }
 
-// reports says whether the client is told the value of a setting.
+// reports reports whether a setting's value is sent to the client in ParameterStatus.
 func (g *Values) reports(d *setting.Setting) bool {
 	return d.Report || d.Name == "search_path" && compat.SearchPathReported.In(Level(g))
 }

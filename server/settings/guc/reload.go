@@ -7,7 +7,7 @@ import (
 	"datapunk/internal/setting"
 )
 
-// configure begins a session's settings with those of the node.
+// configure initializes a session's settings from the node's.
 func (g *Values) configure() {
 	g.generation = g.node.current()
 	for key, value := range g.generation.values {

@@ -118,7 +118,7 @@ func (g *Values) Rows() [][]any {
 	for i := range all {
 		d := &all[i]
 		about := setting.Describe(d.Name)
-		if about.Category == "" || !everything && setting.Private(d.Name) || g.checkConcealed(d.Name) != nil { // PostgreSQL shows it to SHOW alone
+		if about.Category == "" || !everything && setting.Private(d.Name) || g.checkConcealed(d.Name) != nil { // PostgreSQL shows it only through SHOW
 			continue
 		}
 		if !d.Listed(Level(g)) || d.Extension != "" && !g.env.Installed(d.Extension) && !g.env.Loaded(d.Extension) {
@@ -151,7 +151,7 @@ func (g *Values) Rows() [][]any {
 	return list
 }
 
-// fromFile is the source of what the file returns.
+// fromFile is the source name of values from the configuration file.
 const fromFile = "configuration file"
 
 // source returns where a setting's value comes from, as pg_settings has it.

@@ -163,7 +163,7 @@ func (g *Values) validate(d *setting.Setting, value string) (string, error) {
 		}
 		return set.Name, nil
 	case "default_text_search_config":
-		if g.env == nil { // whether there is one is a matter of the database
+		if g.env == nil { // its existence depends on the database
 			return value, nil
 		}
 		config, err := introspect.New(g.env.Env).RegIn("regconfig", value)
