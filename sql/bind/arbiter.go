@@ -20,8 +20,8 @@ type wanted struct {
 	column int16 // 0: an expression
 }
 
-// arbiters finds the unique indexes that an ON CONFLICT target means: those whose keys are
-// its elements, in whatever order, and whose predicate its own implies.
+// arbiters infers the unique indexes of an ON CONFLICT target: those whose keys are its elements in any order, and whose
+// predicate its WHERE clause implies.
 func (b *Binder) arbiters(s *scope, insert *pg.InsertStmt, change *logical.Change) error {
 	n, rel, c := insert.OnConflictClause.Infer, written(s.q, change.Table), change.Conflict
 	if n.Conname != "" {
@@ -119,7 +119,7 @@ func (b *Binder) wanted(row *scope, t *logical.TableRef, n *pg.IndexElem, locati
 	return w, nil
 }
 
-// meant tells whether an index's keys are the wanted ones, all of them and no others.
+// meant reports whether an index's keys are exactly the elements of the conflict target.
 func (b *Binder) meant(def *desc.IndexDef, list []wanted, t *logical.TableRef) (bool, error) {
 	found := make([]bool, len(list))
 	for i := range def.Keys {

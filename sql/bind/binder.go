@@ -1,14 +1,12 @@
-// Package bind gives a parse tree its meaning: names become descriptors and
-// column numbers, operators and calls become functions, and every expression gets
-// a type, by PostgreSQL's rules (manual, chapter 10). The result is a
-// logical.Query; no syntax tree goes further. DDL is bound by sql/bind/ddl.
+// Package bind performs semantic analysis. It turns a parse tree into a logical.Query: it resolves names to descriptors and
+// columns, resolves operators and calls to functions, and types every expression by PostgreSQL's rules (manual, chapter 10).
+// Later stages never see the parse tree. sql/bind/ddl binds DDL.
 //
 // Invariants:
 //
 //	B1  The binder reads the catalog through one snapshot and changes nothing.
 //	B2  Every ColumnID is unique within a statement.
-//	B3  Every error of the user's has a SQLSTATE and, where the parse tree gives
-//	    one, a position.
+//	B3  Every user error has a SQLSTATE, and a position if the parse tree provides one.
 //	B4  Binding a stored definition runs no user code.
 package bind
 
@@ -33,7 +31,7 @@ import (
 	"datapunk/catalog/mask"
 )
 
-// Options is what the binder may know of the session.
+// Options has the session state and the modes under which a statement is bound.
 type Options struct {
 	Catalog   catalog.Snapshot
 	Functions *function.Registry
@@ -41,15 +39,16 @@ type Options struct {
 	// SearchPath lists the schemas searched for names, in order, pg_catalog and
 	// the temporary schema included.
 	SearchPath []types.OID
-	// NamesCatalog tells whether pg_catalog is there because the setting names it. It may be nil.
+	// NamesCatalog reports whether search_path names pg_catalog explicitly. It may be nil.
 	NamesCatalog func() bool
 	// TempSchema is the session's temporary schema, 0 if it has none yet.
 	TempSchema types.OID
-	// TempFirst tells whether search_path begins with pg_temp, so that what is made without a schema is temporary; nil is no.
+	// TempFirst reports whether search_path begins with pg_temp, so that unqualified new objects are temporary. nil means
+	// false.
 	TempFirst func() bool
-	// User is whose privileges count, SessionUser who he was before SET ROLE.
+	// User is the role whose privileges are checked. SessionUser is the role before any SET ROLE.
 	User, SessionUser types.OID
-	// Database is the current one, whose name alone may stand before a schema's.
+	// Database is the name of the current database, the only one that may qualify a schema name.
 	Database string
 	// Params are the declared types of $1, $2 …; nil entries are inferred.
 	Params []*types.Type
@@ -57,9 +56,10 @@ type Options struct {
 	Infer bool
 	// Cursor finds an open cursor's table for WHERE CURRENT OF.
 	Cursor func(name string) (types.OID, error)
-	// Interrupt gives an error if the statement is to stop; nil if nobody can stop it.
+	// Interrupt returns an error if the statement was cancelled. It may be nil.
 	Interrupt func() error
-	// Positions, if not nil, is shared by the binders of the statements of a text, so that none counts from its start.
+	// Positions, if not nil, is shared by the binders of all statements in a text, so that each need not count characters from
+	// its start.
 	Positions *parser.Positions
 	// Backslashes says that standard_conforming_strings is off, which matters to the bodies of functions.
 	Backslashes bool
@@ -71,58 +71,58 @@ type Options struct {
 	KeepCalls bool
 	// KeepCTEs disables the inlining of WITH queries that have several readers, unless they are NOT MATERIALIZED.
 	KeepCTEs bool
-	// CheckSetting refuses a setting that there is not or that the user may not change.
+	// CheckSetting returns an error for an unknown setting, or one that the user may not change.
 	CheckSetting func(name string, value *string) (string, error)
-	// CheckParameter refuses a name that no setting can have, CheckLargeObject an OID that is none's: what the catalog does not know.
+	// CheckParameter returns an error for an invalid setting name, and CheckLargeObject for a large object that does not exist.
+	// The catalog knows neither.
 	CheckParameter   func(name string) error
 	CheckLargeObject func(types.OID) error
 	// Settings is for utility statements, whose results are not cached. It may be nil.
 	Settings setting.Source
-	// Notice passes a notice on.
+	// Notice sends a notice to the client.
 	Notice func(*pgerr.Error)
-	// Routine is the function in whose body the statement stands, or nil.
+	// Routine is the function whose body contains the statement, or nil.
 	Routine *Routine
-	// Variables are those that a procedural language has around the statement, or nil.
+	// Variables has the procedural language's variables that are in scope, or is nil.
 	Variables Variables
 	// Transitions are functions that give the rows of a trigger's transition tables, by name.
 	Transitions map[string]*function.Func
 	// VersionsOf, if not 0, is the table whose privileges, row policies and masks apply to those rows.
 	VersionsOf types.OID
-	// Fills is the relation that the statement may write to without privileges, a materialized
-	// view too; Expands is a materialized view whose query is to stand for it.
+	// Fills is a relation, possibly a materialized view, that the statement may write without privileges. Expands is a
+	// materialized view whose references are replaced by its query.
 	Fills, Expands types.OID
 	// Window, if not nil, restricts the source rows of the continuous aggregate that Expands names.
 	Window *TimeWindow
 	// StoredBuckets makes real-time aggregates stand for their stored rows, whose changes are the ones that are captured.
 	StoredBuckets bool
-	// Replica: session_replication_role is replica, which decides which rules hold.
+	// Replica is set if session_replication_role is replica, which decides which rules fire.
 	Replica bool
-	// Applying: the statement repeats a publisher's change, which may give any value to an identity column.
+	// Applying is set if the statement applies a publisher's change, and so may assign any value to an identity column.
 	Applying bool
-	// Unsecured: row_security is off, and a statement fails that policies would keep from rows.
+	// Unsecured is set if row_security is off. A statement to which policies would apply then fails.
 	Unsecured bool
-	// Unforced: policies hold for no owner of a table, as in the statements of foreign keys.
+	// Unforced exempts table owners even from forced row security, as the queries of foreign keys need.
 	Unforced bool
 	// Masking supplies the column masks. It may be nil.
 	Masking interface {
 		MaskPolicy(catalog.Snapshot) mask.Policy
 	}
-	// Extension is the one whose script the statement is of, "" for none.
+	// Extension is the extension whose script contains the statement, or "".
 	Extension string
-	// Own: the statement is the server's own; pg_catalog's operators stand for those of the types'
-	// operator classes.
+	// Own marks an internal statement. In it, pg_catalog's operators stand for those of the operands' operator classes.
 	Own bool
 	// Origin says who wrote the statement.
 	Origin Origin
-	// Inline puts the bodies of SQL functions in place of their calls, for a statement that is
-	// to run and not to be kept or shown.
+	// Inline enables the inlining of SQL functions. It is for statements that will run, not for those that are stored or
+	// printed.
 	Inline bool
 	// DefinitionOnly says that the result is printed or stored, and bound again before it runs. It may then have constructs that
 	// cannot be executed, so that whatever an earlier release stored can be dumped.
 	DefinitionOnly bool
-	// Files knows the functions of FROM that read files; nil: there are none.
+	// Files resolves the table functions that read files. It is nil if there are none.
 	Files Files
-	// AskLater leaves it to who runs the expressions to ask for the right to call their functions (MayRun).
+	// AskLater defers the EXECUTE checks of functions to the code that evaluates the expressions (MayRun).
 	AskLater bool
 }
 
@@ -140,43 +140,44 @@ type Binder struct {
 	coercer
 	classCache
 
-	// records are the columns of columns of type record, where they are known.
+	// records has the fields of each column of type record, if they are known.
 	records map[expr.ColumnID][]logical.Col
-	// expressions counts those that were bound, for goesOn.
+	// expressions counts the bound expressions, so that cancellation is checked at intervals.
 	expressions int
-	// views are those whose queries are being bound, each within the one before it. outline: those that are read stand for
-	// their columns alone.
+	// views is the stack of views whose queries are being bound. If outline is set, views that are read contribute only their
+	// columns, and are not expanded.
 	views   []types.OID
 	outline bool
-	// definitions are those of the WITH queries, of which copying ones are being bound anew, each within the one before it.
+	// definitions has the definition of each WITH query. copying is the number of those that are being bound again, one within
+	// another.
 	definitions map[*logical.CTE]*definition
 	copying     int
 	through     map[*desc.Relation]*through // by shape
-	// rule: a statement of a rule is bound to be kept or shown. asIs: views that are written to stand
-	// for themselves, as they do then too.
+	// rule is set while a rule's statement is bound to be stored or printed. asIs, which is then set too, leaves the target
+	// views of writes unexpanded.
 	rule, asIs bool
-	passed     []types.OID // views whose rules have been applied to the statement on a view over them
-	// acts: a statement of a rule is bound. Above it there are OLD and NEW, and nothing else.
+	passed     []types.OID // the views whose rules have already been applied, while a write is rewritten through nested views
+	// acts is set while a rule's action is bound. Its only outer names are OLD and NEW.
 	acts   bool
-	copied bool // COPY sends what the statement returns
-	// keepUnknown: the query is a side of a set operation, whose literals get
-	// their type from the other side.
+	copied bool // the statement's rows are the source of COPY TO
+	// keepUnknown is nonzero while an operand of a set operation is bound, whose untyped literals get their type from the other
+	// operand.
 	keepUnknown int
-	tried       *pg.FuncCall         // in FROM, of a user's function or of one that reads files
+	tried       *pg.FuncCall         // the call in FROM of a user-defined function, or of one that reads files
 	hiveKeys    []string             // the columns that file functions have taken from key=value folders without being asked to
 	Creating    *logical.CreateTable // the table whose constraints are bound, or nil
 	policing    []types.OID          // tables whose policies are being bound
-	// WantsTemporary: something is to be made in the session's temporary schema, which is not there yet.
+	// WantsTemporary is set if the statement creates an object in the session's temporary schema, which does not exist yet.
 	WantsTemporary bool
-	// Itself gives a table that is being made its OID if the text of a regclass names it, and tells whether it does.
+	// Itself reports whether a regclass literal names the table that is being created, and if so assigns the table's OID.
 	Itself func(t *logical.CreateTable, text string) (bool, error)
-	// inlineBuiltins: those of PostgreSQL's functions whose body is SQL, which we have computed.
+	// inlineBuiltins also inlines the built-in functions that PostgreSQL defines in SQL, and that have kernels here.
 	inlineBuiltins bool
-	// inferring: an ON CONFLICT target is bound, which must equal the stored expressions of an index of any level.
+	// inferring is set while an ON CONFLICT target is bound, which must match the stored expressions of an index of any level.
 	inferring bool
 	// fixedLevel replaces the session's level in kernelLevel, or is nil.
 	fixedLevel *compat.Level
-	// titles are the names of the columns of scalar subqueries, by which their own columns are called.
+	// titles has the column name of each scalar subquery, which becomes the default name of the enclosing target.
 	titles map[*pg.SubLink]string
 }
 
@@ -184,7 +185,7 @@ type Binder struct {
 type relationColumn struct {
 	rel    *desc.Relation
 	number int16
-	need   *logical.Need // of the mention that it belongs to; nil: nobody needs privileges to read it
+	need   *logical.Need // the privilege check of its table reference; nil if reading it needs no privilege
 }
 
 // New makes a binder for a text.
@@ -234,16 +235,16 @@ func (b *Binder) Query(node *pg.Node) (*logical.Query, error) {
 	return q, nil
 }
 
-// StoredQuery is Query for one in stored form.
+// StoredQuery is like Query for a query in stored form.
 func (b *Binder) StoredQuery(node *pg.Node) (*logical.Query, error) {
 	b.stored = true
 	return b.Query(node)
 }
 
-// NewColumn allots a column that no query of the statement has, for who rewrites it.
+// NewColumn allocates a ColumnID that the statement does not use yet, for callers that rewrite it.
 func (ct *columnTable) NewColumn() expr.ColumnID { return ct.newColumn(nil) }
 
-// Kept is Query for a statement that is to be kept or shown, and says what was written.
+// Kept is like Query for a statement that will be stored or printed. The result stays as it was written.
 func (b *Binder) Kept(node *pg.Node) (*logical.Query, error) {
 	b.rule, b.asIs = true, true
 	return b.Query(node)
@@ -277,14 +278,14 @@ func (b *Binder) change(node *pg.Node, parent *scope) (*logical.Query, error) {
 	return b.statement(node, parent)
 }
 
-// newColumn allots a column of a query.
+// newColumn allocates a ColumnID that belongs to q.
 func (ct *columnTable) newColumn(q *query) expr.ColumnID {
 	ct.nextID++
 	ct.home.set(ct.nextID, q)
 	return ct.nextID
 }
 
-// At puts the position of a byte offset on an error.
+// At sets the position of an error from a byte offset in the statement.
 func (rp *reporter) At(err error, location int32) error {
 	if e, ok := err.(*pgerr.Error); ok && location >= 0 && !rp.stored && rp.viewDepth == 0 {
 		e.At(rp.Position(location))
@@ -312,24 +313,24 @@ type query struct {
 	parent *query
 	depth  int
 	out    *logical.Query
-	// clause is what is being bound, as PostgreSQL names it in errors.
+	// clause is the clause being bound, for error messages.
 	clause      Clause
-	aggregates  bool // an aggregate of this level was met
+	aggregates  bool // an aggregate of this query level was found
 	outer       map[expr.ColumnID]bool
 	inAgg       bool // within an aggregate's arguments
 	inWindow    bool
 	keepUnknown bool
 	windows     []namedWindow
 	through     *through      // the view that the change is written to
-	need        *logical.Need // on what it names
-	sets        []int32       // where set-returning functions were met
+	need        *logical.Need // the privilege check on the statement's target
+	sets        []int32       // the locations of set-returning function calls
 	volatile    bool
 	versions    [2]*source // old and new of RETURNING, once referenced
-	// sorted is how the items of out.OrderBy are written.
+	// sorted has the parse nodes of the items of out.OrderBy.
 	sorted []*pg.Node
 }
 
-// outward finds the aggregate of the query that its subqueries see as a column.
+// outward returns the outer-level aggregate of q that its subqueries reference as column id.
 func (q *query) outward(id expr.ColumnID) expr.Expr {
 	for i := range q.out.Outward {
 		if q.out.Outward[i].ID == id {
@@ -339,13 +340,13 @@ func (q *query) outward(id expr.ColumnID) expr.Expr {
 	return nil
 }
 
-// note says that a query's outer columns came to include one.
+// note records that a column was added to a query's outer references.
 type note struct {
 	q  *query
 	id expr.ColumnID
 }
 
-// Clause is a place in a query, for errors about what may stand there.
+// Clause identifies the part of a statement that contains an expression, for errors about what is allowed there.
 type Clause uint8
 
 const (
@@ -388,7 +389,7 @@ const (
 	inMask
 )
 
-// names are PostgreSQL's words for the clauses.
+// clauseNames has the names of the clauses in PostgreSQL's error messages.
 var clauseNames = [...]string{
 	inTargets: "SELECT", InWhere: "WHERE", inFrom: "FROM", inJoin: "JOIN conditions", inGroup: "GROUP BY",
 	inHaving: "HAVING", inOrder: "ORDER BY", inDistinct: "DISTINCT ON", inLimit: "LIMIT", inOffset: "OFFSET",
@@ -402,7 +403,7 @@ var clauseNames = [...]string{
 	InStatistics: "statistics expressions", InTransform: "transform expressions", inMask: "masking rules",
 }
 
-// withoutSubqueries are the clauses that take none, as the error for one has them.
+// withoutSubqueries has the clauses that allow no subquery, with their names in that error message.
 var withoutSubqueries = map[Clause]string{InCheck: "check constraint", inDefault: "DEFAULT expression", inColumnDef: "DEFAULT expression",
 	InIndexExpr: "index expression", InIndexPredicate: "index predicate", InGenerated: "column generation expression", inExecuteParam: "EXECUTE parameter",
 	inTriggerWhen: "trigger WHEN condition", inPartitionBound: "partition bound", InPartitionKey: "partition key expression", inCall: "CALL argument",
@@ -416,7 +417,8 @@ func (b *Binder) newQuery(parent *scope) *query {
 	return q
 }
 
-// goesOn gives an error if the statement has been cancelled, or the stack is used up. It is asked for each query, and now and then for an expression.
+// goesOn returns an error if the statement was cancelled or the stack is exhausted. It is called for each query, and at
+// intervals for expressions.
 func (rp *reporter) goesOn() error {
 	stack.Poll()
 	if rp.Interrupt != nil {
@@ -427,7 +429,7 @@ func (rp *reporter) goesOn() error {
 	return stack.Check()
 }
 
-// open begins a statement: a query of its own with the names of its WITH clause.
+// open creates the query and scope of a statement, with the names of its WITH clause.
 func (b *Binder) open(parent *scope, with *pg.WithClause) (*scope, error) {
 	if err := b.goesOn(); err != nil {
 		return nil, err

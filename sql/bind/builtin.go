@@ -39,8 +39,8 @@ func (rs *overloadResolver) behindUserSchema(name string, found []*function.Func
 // its name, and must not hide that table's rows.
 var reservedViews = []string{"nodes", "quorum_status", "segments"}
 
-// fromRelation is Relation for an item of FROM, where datapunk.NAME also finds a built-in view behind a user's schema datapunk,
-// and some built-in views need no schema.
+// fromRelation is like Relation for a FROM item. There datapunk.NAME also finds a built-in view that a user's schema datapunk
+// hides, and some built-in views need no schema.
 func (b *Binder) fromRelation(n *pg.RangeVar) (*desc.Relation, error) {
 	rel, err := b.Relation(n)
 	unqualified := n.Schemaname == "" && err != nil && catalog.FoundUnqualified(n.Relname)

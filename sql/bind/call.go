@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// withoutResults is a call without its parameters of type void, by which JDBC and ODBC keep places for what a function gives.
+// withoutResults removes a call's parameters of type void, which JDBC and ODBC pass as placeholders for output parameters.
 func (b *Binder) withoutResults(n *pg.FuncCall) *pg.FuncCall {
 	void := func(a *pg.Node) bool {
 		i := int(a.GetParamRef().GetNumber())
@@ -72,7 +72,8 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 	return b.callWith(s, n, args, argNames, before)
 }
 
-// mark tells what was noted before the arguments of a call were bound, so that the call knows what they contain.
+// mark records the counts of outer references and set-returning calls before a call's arguments are bound, to find out what
+// those contain.
 type mark struct{ noted, sets int }
 
 func (ct *columnTable) mark(s *scope) mark { return mark{len(ct.noted), len(s.q.sets)} }
@@ -228,8 +229,8 @@ func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames [
 	return call, nil
 }
 
-// checkSet notes a set-returning function, and refuses it where none may stand; before
-// is how many were noted in front of its arguments.
+// checkSet records a set-returning call, and refuses it in a clause that allows none. before is the number recorded before its
+// arguments were bound.
 func (b *Binder) checkSet(q *query, before int, location int32) error {
 	inside := q.sets[before:]
 	q.sets = append(q.sets, location)
@@ -265,7 +266,7 @@ func (rp *reporter) position(location int32) int {
 	return int(location) + 1
 }
 
-// callToken reads the token of a stored function call and the form it tells.
+// callToken parses the token of a stored function call into the function's OID and the call's form.
 func callToken(name string) (types.OID, expr.Form, bool) {
 	for kind, form := range map[token.Kind]expr.Form{token.Call: expr.AsCall, token.CastCall: expr.AsCast, token.ImpliedCall: expr.Implied, token.SyntaxCall: expr.AsSQL} {
 		if oid, ok := kind.Read(name); ok {
@@ -379,7 +380,7 @@ func (b *Binder) storedCast(s *scope, name string, n *pg.FuncCall) (expr.Expr, b
 	if err != nil {
 		return nil, true, err
 	}
-	if out == e && form == expr.Implied { // it tells e from another like it
+	if out == e && form == expr.Implied { // the cast distinguishes e from an equal expression
 		return retyped(e, mod), true, nil
 	}
 	switch c := out.(type) {

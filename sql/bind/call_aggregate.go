@@ -14,7 +14,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// matchHypothetical gives the row that is not there the types of those that it is compared with.
+// matchHypothetical coerces the hypothetical row to the types of the sorted arguments.
 func (b *Binder) matchHypothetical(direct, sorted []expr.Expr, n *pg.FuncCall) error {
 	if len(direct) != len(sorted) {
 		name := Names(n.Funcname)
@@ -38,8 +38,7 @@ func (b *Binder) matchHypothetical(direct, sorted []expr.Expr, n *pg.FuncCall) e
 	return nil
 }
 
-// aggregateCall builds an aggregate; noted is how many outer columns were noted before
-// its arguments.
+// aggregateCall builds an aggregate call. noted is the number of outer references recorded before its arguments were bound.
 func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args []expr.Expr, typing expr.Typing, within []expr.Order, variadic bool, noted int) (expr.Expr, error) {
 	q := s.q
 	name := fn.Name
@@ -238,7 +237,7 @@ func (ct *columnTable) outward(s *scope, owner *query, agg expr.Expr, name strin
 	return c
 }
 
-// checkAggregate refuses aggregates where they may not stand.
+// checkAggregate refuses an aggregate in a clause that allows none.
 func (b *Binder) checkAggregate(q *query, location int32, what string) error {
 	switch q.clause {
 	case inTargets, inHaving, inOrder, inDistinct, inWindowPartition, inWindowOrder, inWindowFrame:

@@ -157,7 +157,8 @@ func (b *Binder) defaultArgument(fn *function.Func, p int) (expr.Expr, error) {
 	return e, err
 }
 
-// applicable tells whether a function can take so many arguments, and how.
+// applicable reports whether a function accepts the given number and names of arguments, and returns how they match its
+// parameters.
 func applicable(fn *function.Func, argNames []string, variadicCall bool) (candidate, bool) {
 	n := len(argNames)
 	positional := 0
@@ -233,7 +234,7 @@ func notation(fn *function.Func, argNames []string) *expr.Notation {
 	return n
 }
 
-// inputNamed is the place of an input parameter by name, or -1.
+// inputNamed returns the index of the named input parameter, or -1.
 func inputNamed(fn *function.Func, name string) int {
 	place := 0
 	for i, n := range fn.ArgNames {
@@ -252,8 +253,8 @@ func inputNamed(fn *function.Func, name string) int {
 	return -1
 }
 
-// distinct leaves one of several candidates that take the given arguments by the same types: that of the schema that
-// comes first, or without VARIADIC. Where they differ in defaults alone, nothing tells which is meant.
+// distinct resolves candidates that take the arguments as the same types. It prefers the earlier schema, and then the one
+// without VARIADIC. Candidates that differ only in defaults stay ambiguous.
 func distinct(all []*function.Func, list []candidate) []candidate {
 	var kept []candidate
 	for _, c := range list {
@@ -338,8 +339,8 @@ func (rs *overloadResolver) callText(parts []string, args []*types.Type, argName
 	return strings.Join(parts, ".") + "(" + strings.Join(list, ", ") + ")"
 }
 
-// castNamed finds the type of a cast that is written as a call. Like a function, it is never found among the temporary objects
-// unless their schema is named: anybody may put one there, where it would run in place of another's function.
+// castNamed finds the type of a function-style cast. As for functions, the temporary schema is searched only if it is named,
+// since anyone could create an object there to hijack another role's call.
 func (rs *overloadResolver) castNamed(parts []string, location int32) (*types.Type, error) {
 	if len(parts) > 1 || rs.stored {
 		return rs.LookupType(parts, location)

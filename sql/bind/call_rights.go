@@ -11,7 +11,8 @@ import (
 	"datapunk/types"
 )
 
-// calls notes that a statement that is to run calls a function. What is only to be kept needs no right to.
+// calls records the EXECUTE check for a function in a statement that will run. A definition that is only stored needs no such
+// privilege.
 func (ac *accessTracker) calls(fn *function.Func) error {
 	switch {
 	case system.GrantsOn(ac.Catalog, desc.ID{Class: desc.ClassProc, OID: fn.OID}) == nil && !fn.Definer: // the main database of a branch may have grants
@@ -28,7 +29,7 @@ func (ac *accessTracker) CheckExecute(fn *function.Func) error {
 	return MayCall(ac.Catalog, ac.caller, fn)
 }
 
-// Running binds a stored expression that is to run for the current user, who has to have the right to call its functions.
+// Running binds a stored expression that will run as the current user, and checks the user's right to call its functions.
 func (b *Binder) Running(text string, cols []logical.Col) (expr.Expr, error) {
 	e, err := b.Stored(text, cols)
 	if err != nil {
@@ -48,7 +49,7 @@ func (ac *accessTracker) MayRun(e expr.Expr) (err error) {
 	return err
 }
 
-// MayUse tells whether a role may make something of a type, for an array of its elements' type.
+// MayUse reports whether a role has USAGE on a type or, for an array, on its element type.
 func MayUse(s catalog.Snapshot, role types.OID, t *types.Type) bool {
 	held, _ := privilege.Held(s, role, t.Owner, 'T', system.GrantsOn(s, desc.ID{Class: desc.ClassType, OID: t.OID}))
 	return held&desc.Usage != 0

@@ -14,7 +14,7 @@ type candidate struct {
 	several bool
 }
 
-// given are the types of the parameters in the order of the call.
+// given returns the parameter types in the order of the call's arguments.
 func (c candidate) given() []*types.Type {
 	if c.order == nil {
 		return c.args
@@ -26,7 +26,7 @@ func (c candidate) given() []*types.Type {
 	return list
 }
 
-// fitting keeps the candidates whose arguments the given types can become.
+// fitting returns the candidates to whose parameter types the arguments can be coerced.
 func (rs *overloadResolver) fitting(list []candidate, args []*types.Type) []candidate {
 	var fit []candidate
 next:
@@ -43,7 +43,7 @@ next:
 	return fit
 }
 
-// argument is which actual argument parameter i gets.
+// argument returns the index of the actual argument for parameter i.
 func (c *candidate) argument(i int) int {
 	if c.order != nil {
 		return c.order[i]

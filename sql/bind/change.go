@@ -59,7 +59,8 @@ func (b *Binder) targetRef(q *query, rel *desc.Relation, n *pg.RangeVar, privile
 	return t, err
 }
 
-// writable are the system catalogs that superusers may write to by a statement: executor/ddl/catalog_update.go knows what it means.
+// writable lists the system catalogs that superusers may change directly. executor/ddl/catalog_update.go interprets the
+// changes.
 var writable = map[string][]string{
 	"update": {"pg_attribute", "pg_cast", "pg_class", "pg_constraint", "pg_database", "pg_depend", "pg_enum", "pg_extension", "pg_index",
 		"pg_trigger"},
@@ -135,7 +136,7 @@ func (b *Binder) assign(e expr.Expr, rel *desc.Relation, column int16, at int32)
 	if !b.CanCoerce(e.Type(), t, types.Assignment) {
 		err := b.Errorf(at, pgerr.DatatypeMismatch, "column \"%s\" is of type %s but expression is of type %s", c.Name, b.FormatTypeMod(t, -1), b.FormatType(e.Type())).
 			WithHint("You will need to rewrite or cast the expression.")
-		err.Routine = "transformAssignedExpr" // by which postgres.js knows that it has to prepare again
+		err.Routine = "transformAssignedExpr" // postgres.js checks this to decide whether to prepare again
 		return nil, err
 	}
 	return b.Coerce(e, t, c.Mod, types.Assignment, at)
@@ -197,8 +198,7 @@ func (b *Binder) fullRow(rel *desc.Relation, assigned map[int16]expr.Expr) ([]lo
 	return full, nil
 }
 
-// newRow allots the columns of the row as it will be stored, and binds what is
-// computed over them: generated columns and CHECK constraints.
+// newRow allocates the columns of the row to be stored, and binds the generated columns and CHECK constraints over them.
 func (b *Binder) newRow(q *query, change *logical.Change) error {
 	rel := change.Table.Relation
 	if v := q.through; v != nil {
@@ -248,7 +248,7 @@ func (b *Binder) newRow(q *query, change *logical.Change) error {
 	return nil
 }
 
-// Member binds what a change needs for rows of a table that inherits from the one it names.
+// Member binds the parts of a change that are specific to a child of its target table.
 func (b *Binder) Member(rel *desc.Relation) (*logical.Change, error) {
 	q := b.newQuery(nil)
 	t, err := b.tableRef(q, rel, nil)
@@ -302,7 +302,7 @@ func (b *Binder) targetViewRef(s *scope, t *logical.TableRef, n *pg.RangeVar) (l
 	return item, nil
 }
 
-// whichRows binds WHERE of UPDATE and DELETE, behind the conditions of a view.
+// whichRows binds the WHERE clause of UPDATE or DELETE, after the conditions of a view.
 func (b *Binder) whichRows(s *scope, node *pg.Node) error {
 	e, err := b.where(s, node)
 	if v := s.q.through; v != nil && err == nil {

@@ -13,7 +13,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// path is how one type becomes another (PostgreSQL's find_coercion_pathway).
+// path is the way in which one type is converted to another, as in PostgreSQL's find_coercion_pathway.
 type path uint8
 
 const (
@@ -93,7 +93,7 @@ func (rs *overloadResolver) findPath(source, target *types.Type, context types.C
 	return noPath, nil
 }
 
-// descends tells a table's row type from that of a table from which it inherits, or of its composite type.
+// descends reports whether source is the row type of a table that inherits from target's table, or is typed by target.
 func (rs *overloadResolver) descends(source, target *types.Type) bool {
 	r := rs.Catalog.Relation(source.Rel)
 	if r == nil {
@@ -178,7 +178,7 @@ func hide(e expr.Expr) {
 	}
 }
 
-// particular are the polymorphic types that stand for arrays and ranges alone: no text can be read as one.
+// particular has the polymorphic types that match only arrays and ranges. No literal can be read as one.
 var particular = map[types.OID]bool{types.OIDAnyArray: true, types.OIDAnyRange: true, types.OIDAnyMultirange: true,
 	types.OIDAnyCompatibleArray: true, types.OIDAnyCompatibleRange: true, types.OIDAnyCompatibleMultirange: true}
 
@@ -243,7 +243,7 @@ func (co *coercer) convert(e expr.Expr, target *types.Type, mod int32, context t
 			hide(base)
 		}
 		method := expr.ToDomain
-		if co.viewDepth > 0 && !co.stored && co.inlining == nil { // the system's views know what they give
+		if co.viewDepth > 0 && !co.stored && co.inlining == nil { // the system's views have the right types
 			method = expr.Relabel
 		}
 		return &expr.Cast{Typing: typing, Arg: base, Method: method, Explicit: context == types.Explicit, Form: formOf(context)}, nil
@@ -288,8 +288,8 @@ func underDomains(t *types.Type) (*types.Type, int32) {
 	return t, mod
 }
 
-// fromRecord gives each field of ROW(…) the attribute's type. Errors name the type that is wanted, which may be a domain over
-// the target.
+// fromRecord coerces each field of ROW(…) to its attribute's type. Errors name the wanted type, which may be a domain over the
+// target.
 func (co *coercer) fromRecord(e expr.Expr, target, wanted *types.Type, context types.CastContext, location int32) (expr.Expr, error) {
 	r, ok := e.(*expr.Row)
 	if !ok || target.Kind != types.Composite {
@@ -406,7 +406,7 @@ func (co *coercer) readLiteral(c *expr.Const, target *types.Type, mod int32, con
 	}
 	v := vector.New(target, 1)
 	style := co.Format
-	if target == types.Tsquery && style != nil && style.Notice != nil { // the only type that has something to say
+	if target == types.Tsquery && style != nil && style.Notice != nil { // the only type whose input raises notices
 		placed, tell := *style, style.Notice
 		placed.Notice = func(e *pgerr.Error) {
 			co.At(e, location)
@@ -449,7 +449,7 @@ func (co *coercer) typeParam(p *expr.Param, target *types.Type, location int32) 
 	return &expr.Param{Typing: expr.Of(target), N: p.N}, nil
 }
 
-// formOf is how a cast of a context prints.
+// formOf returns the printed form of a cast in a context.
 func formOf(context types.CastContext) expr.Form {
 	if context == types.Explicit {
 		return expr.AsCast
@@ -457,8 +457,8 @@ func formOf(context types.CastContext) expr.Form {
 	return expr.Implied
 }
 
-// commonType picks the type of UNION, CASE, VALUES, ARRAY and the like (manual,
-// 10.5). what names the construct in errors; "" returns nil instead of an error.
+// commonType resolves the result type of UNION, CASE, VALUES, ARRAY and similar constructs (PostgreSQL manual, 10.5). what
+// names the construct in errors. If it is "", a mismatch returns nil instead of an error.
 func (rs *overloadResolver) commonType(list []expr.Expr, what string, locations []int32) (*types.Type, error) {
 	var best *types.Type
 	for i, e := range list {
@@ -547,7 +547,7 @@ func (co *coercer) toBool(e expr.Expr, what string, location int32) (expr.Expr, 
 	return e, nil
 }
 
-// specific makes e the type that a construct asks of its argument.
+// specific coerces e to the type that a construct requires of its argument.
 func (co *coercer) specific(e expr.Expr, want *types.Type, what string, location int32) (expr.Expr, error) {
 	if e.Type() == want {
 		return e, nil
@@ -571,7 +571,7 @@ func returnsSet(e expr.Expr) bool {
 	return ok && c.Func.ReturnsSet
 }
 
-// hasSet tells whether a set-returning call occurs anywhere in e.
+// hasSet reports whether a set-returning call occurs anywhere in e.
 func hasSet(e expr.Expr) bool {
 	found := false
 	expr.Walk(e, func(e expr.Expr) bool {
@@ -633,7 +633,7 @@ func (ns *namespace) FormatTypes(list []*types.Type) string {
 	return strings.Join(parts, ", ")
 }
 
-// Implicit tells whether a value of a type becomes one of another without being asked to.
+// Implicit reports whether there is an implicit cast between two types.
 func (rs *overloadResolver) Implicit(from, to *types.Type) bool {
 	return rs.CanCoerce(from, to, types.Implicit)
 }

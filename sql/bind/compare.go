@@ -54,7 +54,8 @@ func (b *Binder) aExpr(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 	return nil, pgerr.Internal("unknown operator kind %v", n.Kind)
 }
 
-// equalsNull gives the x of x = NULL where transform_null_equals makes that x IS NULL, or nil. What is stored means what it meant.
+// equalsNull returns x if transform_null_equals turns x = NULL into x IS NULL, and otherwise nil. Stored expressions are never
+// transformed.
 func (b *Binder) equalsNull(n *pg.A_Expr) *pg.Node {
 	systemView := b.viewDepth > 0 && b.inlining == nil
 	switch {
@@ -78,7 +79,7 @@ func (b *Binder) pair(s *scope, n *pg.A_Expr) (left, right expr.Expr, err error)
 
 func (b *Binder) operatorExpr(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 	name, fixed, err := b.OperatorName(n.Name, n.Location)
-	if err != nil { // those of the operands come first
+	if err != nil { // errors in the operands take precedence
 		if n.Lexpr != nil {
 			if _, err := b.expr(s, n.Lexpr); err != nil {
 				return nil, err
@@ -135,7 +136,7 @@ func (b *Binder) rowCompare(s *scope, op string, left, right []expr.Expr, locati
 		if call.T != types.BoolType {
 			return nil, b.Errorf(location, pgerr.DatatypeMismatch, "row comparison operator must yield type boolean, not type %s", b.FormatType(call.T))
 		}
-		if calls[i] = call; b.compared != nil { // for the comparisons that are made of this one
+		if calls[i] = call; b.compared != nil { // for the comparisons derived from this one
 			b.compared[call.Args[1]] = b.Functions.Operator(call.Operator)
 		}
 	}
@@ -146,7 +147,7 @@ func (b *Binder) rowCompare(s *scope, op string, left, right []expr.Expr, locati
 	for i, c := range calls {
 		list[i] = c
 	}
-	// The comparisons that this one is made of are of the same schema, if it names one.
+	// The derived comparisons use the same schema, if the operator names one.
 	bare := bareOperator(op)
 	schema := strings.TrimSuffix(op, bare)
 	switch bare {
@@ -176,7 +177,7 @@ func (b *Binder) rowCompare(s *scope, op string, left, right []expr.Expr, locati
 	return b.familyCompare(s, op, calls, location)
 }
 
-// familyCompare is rowCompare for operators of other names, by what they are in btree families.
+// familyCompare is like rowCompare for operators with other names, which it classifies by their B-tree families.
 func (b *Binder) familyCompare(s *scope, op string, calls []*expr.Call, location int32) (expr.Expr, error) {
 	r := &expr.RowCompare{Typing: expr.Bool(), Op: bareOperator(op), Calls: calls}
 	const equality = 3
@@ -254,8 +255,8 @@ func (b *Binder) distinctPair(s *scope, left, right expr.Expr, not bool, locatio
 	return &expr.Distinct{Typing: expr.Bool(), Call: call, Not: not}, nil
 }
 
-// mostTwice is how many parts the first operand of BETWEEN may have. It stands in two comparisons, so that each BETWEEN
-// within another doubles the expression.
+// mostTwice limits the nodes in the first operand of BETWEEN. That appears in two comparisons, so each nested BETWEEN doubles
+// the expression.
 const mostTwice = 100_000
 
 func (b *Binder) between(s *scope, n *pg.A_Expr) (expr.Expr, error) {
@@ -362,7 +363,7 @@ func (b *Binder) inList(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 	return chain(list, not), nil
 }
 
-// ofNoRow tells an item of a list that is the same for all rows.
+// ofNoRow reports whether a list item is the same for all rows.
 func ofNoRow(e expr.Expr) bool {
 	if _, ok := e.(*expr.Const); ok {
 		return true
@@ -399,10 +400,11 @@ func (b *Binder) listedConstants(left expr.Expr, items []expr.Expr, nodes []*pg.
 	return &expr.Array{Typing: expr.Of(b.Catalog.Type(t.Array)), Elems: elems}, nil
 }
 
-// longestChain is how many conditions chain puts into each other. More of them are one flat list, so that the tree stays shallow.
+// longestChain is the number of conditions up to which chain nests them. More form one flat list, to keep the tree shallow.
 const longestChain = 100
 
-// chain joins conditions by OR, or by AND. It does so two by two as PostgreSQL does, whose definitions show the parentheses.
+// chain joins conditions by OR or AND. It nests them in pairs as PostgreSQL does, whose printed definitions show the
+// parentheses.
 func chain(list []expr.Expr, and bool) expr.Expr {
 	join := func(args ...expr.Expr) expr.Expr {
 		if and {

@@ -14,11 +14,12 @@ import (
 	"datapunk/types/keycodec"
 )
 
-// Values compare as package kernel says, with the exception that needs the session: a type whose default B-tree class has a comparison
-// function of its own. Every construct that compares asks here whether it applies. Sorts and groups then use labels (sort_class.go),
-// and functions get function.Classes.
+// Values are compared by package kernel, with one exception that needs the session: a type whose default B-tree class has its
+// own comparison function. Every construct that compares checks here whether that applies. Sorts and groups then use labels
+// (sort_class.go), and functions get function.Classes.
 
-// classCache holds what is made for the operator classes of a statement. Equal expressions must have the same functions.
+// classCache caches the functions built for a statement's operator classes, since equal expressions must have identical
+// functions.
 type classCache struct {
 	defaultClasses function.Classes
 	classOrders    map[[2]types.OID]*sortlabel.Order // by type and comparison function, or 0 for the defaults

@@ -15,9 +15,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// CopyFrom binds COPY table FROM as an insertion of rows that the caller provides:
-// one column for each that the statement names. If row-level security alone is against it, it gives the
-// query besides the error: privileges are asked first.
+// CopyFrom binds COPY FROM as an INSERT of rows that the caller provides, with the columns that the statement names. If only
+// row security prevents it, it returns the query along with the error, so that privileges can be checked first.
 func (b *Binder) CopyFrom(n *pg.CopyStmt) (*logical.Query, []logical.Col, error) {
 	rel, err := b.Named(n.Relation)
 	if err != nil {
@@ -102,8 +101,8 @@ func (b *Binder) copyDefaults(q *query, rel *desc.Relation, cols []logical.Col, 
 	return flags, nil
 }
 
-// copyWhere binds WHERE of COPY FROM over the rows as they would be inserted, and turns it
-// into a condition on what is read.
+// copyWhere binds the WHERE clause of COPY FROM over the rows as they would be inserted, and rewrites it as a condition on the
+// input columns.
 func (b *Binder) copyWhere(s *scope, node *pg.Node, change *logical.Change) error {
 	row := b.columnScope(change.Table.Relation.Schema, change.Table.Relation.Name, change.Table.Relation.Columns)
 	row.q.clause, s.q.clause = inCopyWhere, inCopyWhere

@@ -92,7 +92,8 @@ func (cl *collator) combine(args []expr.Expr, location int32) (types.OID, error)
 	return cl.OwnCollation(cmp.Or(explicit, implicit, none)), nil
 }
 
-// CollationOf is the collation of e's values. That of a condition or a number tells only how it compares its arguments.
+// CollationOf returns the collation of e's values. It is 0 for a non-collatable result, whose node records only the collation
+// of its inputs.
 func CollationOf(e expr.Expr) types.OID {
 	if t := e.Type(); !t.Collatable() && t != types.Unknown {
 		return 0
@@ -100,7 +101,7 @@ func CollationOf(e expr.Expr) types.OID {
 	return e.Collation()
 }
 
-// derives tells an expression that has its collation from operands of the same query.
+// derives reports whether an expression derives its collation from operands in the same query.
 func derives(e expr.Expr) bool {
 	switch e.(type) {
 	case *expr.Column, *expr.Subquery, *expr.CaseValue, *expr.Field:
@@ -109,8 +110,8 @@ func derives(e expr.Expr) bool {
 	return true
 }
 
-// isExplicitCollation tells whether e's collation was written with COLLATE, at
-// the top or in an argument. What was found of long expressions is kept, since what stands around them asks again.
+// isExplicitCollation reports whether e's collation comes from a COLLATE clause, on e or on an operand. It caches the result
+// for large expressions, since each enclosing one asks again.
 func (cl *collator) isExplicitCollation(e expr.Expr) bool {
 	found, seen := false, 0
 	expr.Walk(e, func(e expr.Expr) bool {
@@ -133,7 +134,7 @@ func (cl *collator) isExplicitCollation(e expr.Expr) bool {
 	return found
 }
 
-// decided refuses a key of a sort or a grouping that has no collation. What the catalog has is read in any case.
+// decided refuses a sort or grouping key with an indeterminate collation. Stored definitions are always accepted.
 func (cl *collator) decided(key expr.Expr, location int32) error {
 	if CollationOf(cl.localize(key)) != types.NoCollation || cl.stored {
 		return nil
@@ -161,7 +162,7 @@ func (cl *collator) conflict(x, y types.OID, location int32) error {
 		WithHint("You can choose the collation by applying the COLLATE clause to one or both expressions.")
 }
 
-// groupable refuses a key whose values cannot be told to be equal.
+// groupable refuses a key whose values cannot be compared for equality.
 func (b *Binder) groupable(key expr.Expr, location int32) error {
 	if err := b.checkEquality(key.Type(), location); err != nil {
 		return err

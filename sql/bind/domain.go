@@ -27,7 +27,7 @@ func DomainValue(s catalog.Snapshot, def *desc.DomainDef) []logical.Col {
 	return []logical.Col{{ID: first, Name: deparse.DomainValue, Type: base, Mod: def.Mod, Collation: collation, Number: 1}}
 }
 
-// Default is the value that a column gets where none is given.
+// Default binds the default value of a column.
 func (b *Binder) Default(r *desc.Relation, number int16) (expr.Expr, error) {
 	if c := r.SharedIdentity(number, b.Catalog.Relation); c != nil {
 		return b.nextValue(c.Sequence, b.Catalog.Type(c.Type))
@@ -35,7 +35,7 @@ func (b *Binder) Default(r *desc.Relation, number int16) (expr.Expr, error) {
 	return b.defaultOf(r, number)
 }
 
-// domainsDefault is the default of a column of a domain that has none of its own.
+// domainsDefault binds a domain's default, for a column without its own.
 func (b *Binder) domainsDefault(t *types.Type) (expr.Expr, error) {
 	if def := system.Domain(b.Catalog, t.OID); def != nil && def.Default != "" {
 		e, err := b.Stored(def.Default, nil)

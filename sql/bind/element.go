@@ -13,7 +13,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// part is what of a column is assigned to: a[i], a[i:j], (c).f and so on, of any depth.
+// part is the part of a column that is assigned to, such as a[i], a[i:j] or (c).f, nested to any depth.
 type part struct {
 	path  []*pg.Node
 	where int32
@@ -76,14 +76,14 @@ func (b *Binder) partDefault(path []*pg.Node, where int32) error {
 	return b.Errorf(where, pgerr.FeatureNotSupported, "cannot set a subfield to DEFAULT")
 }
 
-// fieldCalled is fieldNamed for what may be a token of a stored statement.
+// fieldCalled is like fieldNamed, but also accepts a token of a stored statement.
 func (b *Binder) fieldCalled(t *types.Type, name string) int {
 	return slices.IndexFunc(t.Fields, func(f types.Field) bool {
 		return f.Name == name || b.stored && name == token.AttributeName(t.Rel, f.Number)
 	})
 }
 
-// steps takes apart what storePart has made: the way to the part, and its value.
+// steps decomposes the result of storePart into the path to the assigned part and its value.
 func (b *Binder) steps(e expr.Expr, path []*pg.Node) (list []logical.Step, part expr.Expr) {
 	for len(path) > 0 {
 		for c, ok := e.(*expr.Cast); ok && c.Method == expr.ToDomain; c, ok = e.(*expr.Cast) {
@@ -104,7 +104,7 @@ func fieldNamed(t *types.Type, name string) int {
 	return slices.IndexFunc(t.Fields, func(f types.Field) bool { return f.Name == name })
 }
 
-// subscripts are those at the head of a path.
+// subscripts returns the leading subscripts of a path.
 func subscripts(path []*pg.Node) []*pg.A_Indices {
 	var list []*pg.A_Indices
 	for _, n := range path {

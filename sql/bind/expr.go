@@ -179,7 +179,7 @@ func (b *Binder) constant(n *pg.A_Const) (expr.Expr, error) {
 	case *pg.A_Const_Fval:
 		text := parser.DecimalText(v.Fval)
 		if i, err := strconv.ParseInt(text, 10, 64); err == nil {
-			if i >= math.MinInt32 && i <= math.MaxInt32 { // -2147483648, whose digits alone are too large
+			if i >= math.MinInt32 && i <= math.MaxInt32 { // -2147483648, whose digits without the sign do not fit
 				return expr.NewConst(types.Int4, int32(i)), nil
 			}
 			return expr.NewConst(types.Int8, i), nil
@@ -488,7 +488,7 @@ func (b *Binder) rowExpr(s *scope, n *pg.RowExpr) (expr.Expr, error) {
 	return r, nil
 }
 
-// sqlValue binds CURRENT_DATE and its kin.
+// sqlValue binds a SQL value function, such as CURRENT_DATE.
 func (b *Binder) sqlValue(s *scope, n *pg.SQLValueFunction) (expr.Expr, error) {
 	text := ""
 	mod := n.Typmod
@@ -585,7 +585,7 @@ func Location(n *pg.Node) int32 {
 	case *pg.Node_ParamRef:
 		return n.ParamRef.Location
 	case *pg.Node_AExpr:
-		// An operator's node stands at the operator; its text begins at the left.
+		// An operator's node has the location of the operator, but its text begins at the left operand.
 		if l := Location(n.AExpr.Lexpr); l >= 0 && l < n.AExpr.Location {
 			return l
 		}

@@ -12,14 +12,13 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// Files is what the binder asks about functions of FROM that read files. They are no functions of the catalog: what columns they
-// give depends on the files.
+// Files resolves the table functions that read files. They are not in the catalog, since their columns depend on the files.
 type Files interface {
 	Reads(function string) bool
 	// Arity returns how many positional arguments the table function of an extension takes. ok is false for other functions.
 	Arity(function string) (least, most int, ok bool)
-	// Find puts in the columns that the files have. Arguments that depend on what is not known yet are an error.
-	// It returns how many of the last columns are Hive partition keys that no option asked for.
+	// Find fills in the columns of the files. It fails for arguments whose values are not known yet. It returns the number of
+	// trailing columns that are Hive partition keys which no option requested.
 	Find(*expr.FileRows) (keys int, err error)
 }
 
@@ -38,7 +37,7 @@ func (b *Binder) functionFrom(s *scope, node *pg.Node, coldefs []*pg.Node) (expr
 	return b.fileRows(s, call, coldefs)
 }
 
-// readsFiles tells a call by whose name files are read.
+// readsFiles reports whether a call names a function that reads files.
 func (b *Binder) readsFiles(call *pg.FuncCall) bool {
 	return call != nil && b.Files != nil && len(call.Funcname) == 1 && b.Files.Reads(Names(call.Funcname)[0])
 }
@@ -115,7 +114,7 @@ func (b *Binder) fileRows(s *scope, call *pg.FuncCall, coldefs []*pg.Node) (expr
 	}
 	if own {
 		b.needBuiltinView(view)
-		x.Columns = nil // they are the view's, whatever a statement says
+		x.Columns = nil // use the view's columns, whatever the statement says
 	}
 	if x.Columns == nil {
 		x.Found = true

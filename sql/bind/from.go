@@ -36,7 +36,7 @@ func (b *Binder) fromClause(s *scope, nodes []*pg.Node) error {
 	return nil
 }
 
-// checkNames refuses an alias that is there already.
+// checkNames refuses a duplicate alias.
 func (b *Binder) checkNames(s *scope, before int) error {
 	for i := before; i < len(s.items); i++ {
 		for k := range i {
@@ -71,7 +71,7 @@ func (b *Binder) fromItem(s *scope, node *pg.Node) (logical.FromItem, error) {
 }
 
 func (b *Binder) rangeVar(s *scope, n *pg.RangeVar) (logical.FromItem, error) {
-	// A WITH query goes before a table.
+	// A WITH query takes precedence over a table.
 	if n.Schemaname == "" && !b.stored {
 		for i := len(s.ctes) - 1; i >= 0; i-- {
 			if c := s.ctes[i]; c.Name == n.Relname {
@@ -137,7 +137,7 @@ func (b *Binder) rangeVar(s *scope, n *pg.RangeVar) (logical.FromItem, error) {
 	return src.item, err
 }
 
-// scopeName is how other parts of the query name a relation in FROM.
+// scopeName returns the name by which the query refers to a relation in FROM.
 func scopeName(n *pg.RangeVar, name string) string {
 	if n.Alias != nil {
 		return n.Alias.Aliasname
@@ -196,7 +196,7 @@ func (b *Binder) tableRef(q *query, rel *desc.Relation, n *pg.RangeVar) (*logica
 	return t, nil
 }
 
-// storedName is what a stored query calls a column, and whether the query or the table gave it that name.
+// storedName is a column's name in a stored query, and whether it came from an alias rather than from the table.
 type storedName struct {
 	name    string
 	aliased bool
@@ -231,12 +231,12 @@ var systemColumns = []logical.Col{
 	{Name: "ctid", Type: types.Tid, Mod: -1, Number: -1, Hidden: true},
 }
 
-// SystemColumn tells the name of a system column.
+// SystemColumn reports whether a name is that of a system column.
 func SystemColumn(name string) bool {
 	return slices.ContainsFunc(systemColumns, func(c logical.Col) bool { return c.Name == name })
 }
 
-// viewRef binds a view's query in its place.
+// viewRef expands a reference to a view into its query.
 func (b *Binder) viewRef(s *scope, rel *desc.Relation, n *pg.RangeVar) (logical.FromItem, error) {
 	b.UseRelation(rel.OID, kv.AccessShare)
 	need := b.need(rel, desc.Select)
@@ -285,7 +285,7 @@ func (b *Binder) View(rel *desc.Relation) (*logical.Query, error) {
 	return b.openView(rel)
 }
 
-// outlineOf stands for the query of a view.
+// outlineOf returns a placeholder query with the columns of a view.
 func (b *Binder) outlineOf(rel *desc.Relation) *logical.Query {
 	q := &query{out: &logical.Query{}, outer: map[expr.ColumnID]bool{}}
 	for i := range rel.Columns {
@@ -308,8 +308,8 @@ func (rp *reporter) deeper() error {
 	return stack.Check()
 }
 
-// ViewQuery binds the stored query of a view, as its owner or, with security_invoker, whoever runs the
-// statement, even if another view reads this one.
+// ViewQuery binds a view's stored query as its owner. With security_invoker it binds it as the current user, even if another
+// view reads this one.
 func (b *Binder) ViewQuery(rel *desc.Relation) (*logical.Query, error) {
 	if b.outline {
 		return b.outlineOf(rel), nil
@@ -393,8 +393,8 @@ func (b *Binder) rangeSubselect(s *scope, n *pg.RangeSubselect) (logical.FromIte
 	return ref, nil
 }
 
-// lateralScope is what an item of FROM may refer to: with LATERAL the items to
-// its left, else only what is around the query (and nothing it cannot reach).
+// lateralScope returns the scope of a FROM item. With LATERAL it has the items to the left, and otherwise only the enclosing
+// queries.
 func (b *Binder) lateralScope(s *scope, lateral bool) *scope {
 	if lateral && !slices.ContainsFunc(s.items, isTarget) {
 		return s
@@ -409,7 +409,7 @@ func (b *Binder) lateralScope(s *scope, lateral bool) *scope {
 	return hidden
 }
 
-// isTarget tells the table that an UPDATE or DELETE changes: its FROM cannot see it.
+// isTarget reports whether an item is the target of UPDATE or DELETE, which their FROM items cannot reference.
 func isTarget(item *source) bool { return item.rel != nil && item.rel.Target }
 
 // Relation finds a relation by a possibly qualified name.
@@ -434,8 +434,8 @@ func (ns *namespace) Relation(n *pg.RangeVar) (*desc.Relation, error) {
 	return nil, ns.Errorf(n.Location, pgerr.UndefinedTable, "relation \"%s\" does not exist", name)
 }
 
-// Named is Relation for a command that is no query: it misses a schema before the relation, and
-// its errors have no place.
+// Named is like Relation for a utility command. It reports a missing schema before a missing relation, and its errors have no
+// position.
 func (ns *namespace) Named(n *pg.RangeVar) (*desc.Relation, error) {
 	rel, err := ns.Relation(n)
 	if err == nil {

@@ -89,7 +89,7 @@ func (b *Binder) rangeFunction(s *scope, n *pg.RangeFunction) (logical.FromItem,
 	return ref, nil
 }
 
-// looksBeside tells a call that names a column of the FROM in which it stands. It is printed with LATERAL.
+// looksBeside reports whether a call references a column of its own FROM list. It is then printed with LATERAL.
 func (b *Binder) looksBeside(s *scope, call expr.Expr) bool {
 	mentioned := map[expr.ColumnID]bool{}
 	expr.Columns(call, mentioned)
@@ -113,8 +113,7 @@ func (b *Binder) functionAliases(aliases []string) functionNames {
 	return token.ReadPlaces(aliases)
 }
 
-// give names the columns of a call. Those that came later to the relation whose rows it returns cannot be
-// named.
+// give names the columns of a call. Columns that were later added to the relation whose rows it returns cannot be referenced.
 func (f functionNames) give(call int, of *logical.FunctionCall, cols []logical.Col) {
 	if f == nil {
 		return
@@ -149,7 +148,7 @@ func (b *Binder) inPlace(s *scope, q *logical.Query, f *logical.FunctionRef, row
 	return ref, nil
 }
 
-// spreadUnnest makes unnest(a, b) what it stands for: ROWS FROM (unnest(a), unnest(b)).
+// spreadUnnest expands unnest(a, b) to ROWS FROM (unnest(a), unnest(b)).
 func spreadUnnest(functions []*pg.Node) []*pg.Node {
 	var out []*pg.Node
 	for _, f := range functions {
@@ -169,14 +168,14 @@ func spreadUnnest(functions []*pg.Node) []*pg.Node {
 	return out
 }
 
-// functionColumns says which columns a function in FROM gives.
+// functionColumns returns the columns of a function in FROM.
 func (b *Binder) functionColumns(s *scope, e expr.Expr, name string, ref *logical.FunctionRef, coldefs []*pg.Node, node *pg.Node) ([]logical.Col, bool, error) {
 	if f, ok := e.(*expr.FileRows); ok {
 		var cols []logical.Col
 		for _, c := range f.Columns {
 			cols = append(cols, logical.Col{Name: c.Name, Type: c.Type, Mod: c.Mod, Collation: c.Collation()})
 		}
-		ref.RowsFrom = ref.RowsFrom && !b.stored // which has it for the names alone
+		ref.RowsFrom = ref.RowsFrom && !b.stored // the stored form uses it only to carry the names
 		return cols, false, nil
 	}
 	t := e.Type()

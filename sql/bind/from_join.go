@@ -10,7 +10,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// aliased tells whether an item of FROM ends with an alias.
+// aliased reports whether an item of FROM ends with an alias.
 func aliased(n *pg.Node) bool {
 	if j := n.GetJoinExpr(); j != nil {
 		return j.Alias != nil || aliased(j.Rarg)
@@ -226,7 +226,7 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 				s.hidden = append(s.hidden, item.name)
 			}
 		}
-		s.items = append(s.items[:first:first], all) // the alias hides what is within
+		s.items = append(s.items[:first:first], all) // the alias hides the join's inner names
 	}
 	return j, nil
 }

@@ -230,7 +230,8 @@ type outputKeys struct {
 	apart  bool
 }
 
-// separate makes such keys differ, by casts that change nothing. The first output stays as it is, and the rest of the query means it.
+// separate makes such keys distinct by wrapping them in no-op casts. The first output is unchanged, and is the one that the
+// rest of the query references.
 func (k *outputKeys) separate(q *logical.Query) {
 	same := slices.Clone(q.GroupBy)
 	for i, place := range k.places {
@@ -243,8 +244,8 @@ func (k *outputKeys) separate(q *logical.Query) {
 	}
 }
 
-// checkGrouping verifies that a grouped query shows only what it groups by or
-// aggregates, and adds the columns that a grouped primary key determines.
+// checkGrouping verifies that a grouped query outputs only grouped or aggregated values, and adds the columns that a grouped
+// primary key determines.
 func (b *Binder) checkGrouping(q *query) error {
 	q.shareGrouped()
 	c := &groupCheck{b: b, q: q}
@@ -278,8 +279,8 @@ func (b *Binder) checkGrouping(q *query) error {
 	return nil
 }
 
-// shareGrouped finds the grouped expressions that hold subqueries among what the query shows: each was bound anew there, and
-// is the same only if it is the same object.
+// shareGrouped replaces each output that repeats a grouping expression with a subquery by that expression itself. Each was
+// bound separately, and subqueries are equal only if they are the same object.
 func (q *query) shareGrouped() {
 	grouped, largest := map[string]expr.Expr{}, 0
 	for _, g := range q.out.GroupBy {
@@ -397,8 +398,8 @@ func (c *groupCheck) typed(col *expr.Column) *expr.Column {
 	return col
 }
 
-// dependent tells whether a table's primary key is grouped by, so that the column
-// has one value in each group; it then joins the query's Dependent columns.
+// dependent reports whether a column is functionally dependent on a grouped primary key, and if so adds it to the query's
+// Dependent columns.
 func (c *groupCheck) dependent(col *expr.Column) bool {
 	if col.T == nil {
 		return false
@@ -513,7 +514,7 @@ func eachSource(items []logical.FromItem, fn func(logical.FromItem, []logical.Co
 	}
 }
 
-// nodes counts those of an expression, up to a number.
+// nodes counts the nodes of an expression, up to most.
 func nodes(e expr.Expr, most int) (n int) {
 	expr.Walk(e, func(expr.Expr) bool {
 		n++

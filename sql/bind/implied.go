@@ -13,10 +13,10 @@ import (
 	"datapunk/types"
 )
 
-// NULLIF, IS DISTINCT FROM, CASE x, USING and comparisons of rows have no place for an operator's token. A stored text must still
-// mean the same under every search_path. So its operator is PostgreSQL's own for exactly the operands' types, or else the text
-// names it: around an operand (token.Compared), or in the alias of USING. Texts of earlier versions name none, and leave
-// those others to the path.
+// The syntax of NULLIF, IS DISTINCT FROM, simple CASE, USING and row comparisons cannot hold an operator's token, yet a stored
+// text must mean the same under every search_path. So the operator is either the built-in one for exactly the operand types, or
+// is named separately: around an operand (token.Compared), or in the alias of USING. Texts from earlier releases name none, and
+// resolve the other cases by the search path.
 
 // storedCompared binds an operand that names its operator.
 func (b *Binder) storedCompared(s *scope, name string, n *pg.FuncCall) (expr.Expr, bool, error) {
@@ -39,8 +39,8 @@ func (b *Binder) storedCompared(s *scope, name string, n *pg.FuncCall) (expr.Exp
 	return e, true, nil
 }
 
-// impliedOperator is the operator of a name that a stored text means between two operands, or nil if the text does not say.
-// A comparison of rows needs several names: all are for the same types as the one that is named, and of its schema.
+// impliedOperator returns the operator that a stored text implies between two operands, or nil if the text does not determine
+// it. A row comparison needs several operators, which all have the types and schema of the one that is named.
 func (rs *overloadResolver) impliedOperator(name string, left, right expr.Expr) *function.Operator {
 	like := cmp.Or(rs.compared[right], rs.compared[left])
 	if like == nil {

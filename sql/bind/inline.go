@@ -16,21 +16,22 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// An SQL function whose body is a single SELECT is put in place of its call where that makes
-// no difference but in speed: an expression for a scalar function, a subquery for one in FROM
-// (as PostgreSQL's inline_function and inline_set_returning_function).
+// A SQL function whose body is a single SELECT is inlined where that affects only speed: as an expression for a scalar
+// function, and as a subquery for one in FROM. This corresponds to PostgreSQL's inline_function and
+// inline_set_returning_function.
 
-// inlinable tells a function that runs as its caller does.
+// inlinable reports whether f is a SQL function that runs with its caller's role and settings, and may be inlined here.
 func (b *Binder) inlinable(f *function.Func) bool {
 	return b.Inline && (b.inlineBuiltins || f.OID >= desc.FirstUser) &&
 		f.Language == routine.SQL && f.Kind == function.Scalar && !f.Definer && f.Config == nil && !slices.Contains(b.inlining, f) &&
 		(b.Origin.TrustsRoutine(b.Catalog, f) || !privilege.Superuser(b.Catalog, b.caller)) && stack.Check() == nil
 }
 
-// mostInlined bounds the nodes of what a call stands for. Bodies within bodies would be deeper than any text may be.
+// mostInlined limits the nodes of an inlined call. Nested bodies could otherwise be deeper than the parser allows any text to
+// be.
 const mostInlined = 20_000
 
-// inlined is the expression that a call stands for, or nil.
+// inlined returns the expression that replaces a call, or nil.
 func (b *Binder) inlined(s *scope, c *expr.Call) expr.Expr {
 	f := c.Func
 	if !b.inlinable(f) || f.ReturnsSet || c.T == types.Record {
@@ -79,7 +80,7 @@ func standsFor(e expr.Expr, collation types.OID) expr.Expr {
 	return &expr.Cast{Typing: typing, Arg: e, Method: expr.Relabel, Form: expr.Implied}
 }
 
-// inlinedSet is the subquery that a call in FROM stands for, or nil.
+// inlinedSet returns the subquery that replaces a call in FROM, or nil.
 func (b *Binder) inlinedSet(s *scope, c *expr.Call, cols []logical.Col) *logical.Query {
 	f := c.Func
 	if !b.inlinable(f) || !f.ReturnsSet || f.Strict || f.Volatility == function.Volatile || f.Return == types.VoidType {
@@ -116,8 +117,8 @@ func (b *Binder) inlinedSet(s *scope, c *expr.Call, cols []logical.Col) *logical
 	return q
 }
 
-// bodyOf binds a body that is one SELECT with the arguments in place of the parameters; nil if
-// it is not, or not fit, or does not bind: then the call will tell why.
+// bodyOf binds a body that is a single SELECT, with the arguments substituted for the parameters. It returns nil if the body is
+// anything else, fails fit, or does not bind; the call then reports any error when it runs.
 func (b *Binder) bodyOf(s *scope, r *Routine, c *expr.Call, fit func(*pg.SelectStmt) bool) *logical.Query {
 	list, err := Body(r.Func, b.Backslashes)
 	if err != nil || len(list) != 1 {
@@ -165,14 +166,13 @@ func (b *Binder) bodyOf(s *scope, r *Routine, c *expr.Call, fit func(*pg.SelectS
 	return q
 }
 
-// bareSelect tells SELECT and an expression.
+// bareSelect reports whether a SELECT has one expression and no clauses.
 func bareSelect(n *pg.SelectStmt) bool {
 	return len(n.TargetList) == 1 && n.FromClause == nil && n.WhereClause == nil && n.GroupClause == nil && n.HavingClause == nil && n.WindowClause == nil &&
 		n.ValuesLists == nil && n.SortClause == nil && n.LimitCount == nil && n.LimitOffset == nil && n.DistinctClause == nil && n.WithClause == nil && n.Larg == nil && n.LockingClause == nil
 }
 
-// steadyAs tells an expression that is at least as steady as a volatility says; what is not to be
-// looked into is left out.
+// steadyAs reports whether an expression is no more volatile than v. It skips the subexpressions in but.
 func steadyAs(e expr.Expr, v function.Volatility, but ...expr.Expr) bool {
 	ok := true
 	expr.Walk(e, func(e expr.Expr) bool {
@@ -187,7 +187,7 @@ func steadyAs(e expr.Expr, v function.Volatility, but ...expr.Expr) bool {
 	return ok
 }
 
-// strict tells an expression that is null if any of the arguments in it is.
+// strict reports whether an expression is null whenever one of args in it is null.
 func strict(e expr.Expr, args []expr.Expr) bool {
 	switch n := e.(type) {
 	case *expr.Const:

@@ -99,8 +99,7 @@ func (b *Binder) insertStmt(n *pg.InsertStmt, parent *scope) (*logical.Query, er
 // overriding are the words of OVERRIDING … VALUE.
 var overriding = map[pg.OverridingKind]string{pg.OverridingKind_OVERRIDING_SYSTEM_VALUE: "SYSTEM", pg.OverridingKind_OVERRIDING_USER_VALUE: "USER"}
 
-// insertedRow gives every column its value in a new row, of which exprs are those of the
-// listed ones.
+// insertedRow returns the value of every column in a new row. exprs are the values of the listed columns.
 func (b *Binder) insertedRow(s *scope, rel *desc.Relation, override pg.OverridingKind, columns []int16, where []int32, parts []*part, exprs []expr.Expr) ([]logical.Assign, error) {
 	assigned := map[int16]expr.Expr{}
 	for i, e := range exprs {
@@ -216,7 +215,7 @@ func (b *Binder) columnOf(rel *desc.Relation, name string) (int16, *desc.Column)
 	return rel.Column(name)
 }
 
-// assigns tells whether a list of targets names a column.
+// assigns reports whether a list of targets names a column.
 func assigns(targets []*pg.Node, name string) bool {
 	return slices.ContainsFunc(targets, func(n *pg.Node) bool { return n.GetResTarget().Name == name })
 }
@@ -225,8 +224,7 @@ func assignedTwice(column string) error {
 	return pgerr.Newf(pgerr.SyntaxError, "multiple assignments to same column \"%s\"", column)
 }
 
-// insertSource binds what is inserted and returns one expression for each listed
-// column, over the source's output.
+// insertSource binds the source of INSERT, and returns an expression over its output for each listed column.
 func (b *Binder) insertSource(s *scope, n *pg.InsertStmt, rel *desc.Relation, columns []int16, where []int32, parts []*part) (*logical.Query, []expr.Expr, error) {
 	if n.SelectStmt == nil { // DEFAULT VALUES
 		return nil, nil, nil
@@ -313,7 +311,7 @@ func (b *Binder) insertSource(s *scope, n *pg.InsertStmt, rel *desc.Relation, co
 		if i < len(sel.TargetList) {
 			at = Location(sel.TargetList[i].GetResTarget().Val)
 		}
-		// A literal is read as the column's type where it stands.
+		// An untyped literal is read directly as the column's type.
 		if c, ok := t.Expr.(*expr.Const); ok && c.T == types.Unknown && q.SetOp == nil {
 			e, err := b.assignPart(s, c, rel, columns[i], parts[i], at)
 			if err != nil {
@@ -415,7 +413,7 @@ func (b *Binder) conflictAction(s *scope, insert *pg.InsertStmt, change *logical
 		b.mentioned(rel, excluded.Cols, b.need(rel, 0))
 		c.Excluded, ex.item, ex.named, ex.reach = excluded, excluded, true, true
 		for _, col := range excluded.Cols {
-			if col.Number > 0 { // what is not stored yet has no others
+			if col.Number > 0 { // a row that is not stored yet has no system columns
 				ex.cols = append(ex.cols, col)
 			}
 		}

@@ -8,7 +8,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// locking binds FOR UPDATE and its kin.
+// locking binds the row-locking clauses.
 func (b *Binder) locking(s *scope, nodes []*pg.Node) error {
 	q := s.q
 	for _, node := range nodes {

@@ -198,7 +198,7 @@ func (b *Binder) mergeTarget(s *scope, n *pg.RangeVar, needs desc.Privilege) (*l
 	return b.target(s, n, "merge into", needs)
 }
 
-// mergeSource binds what USING names, which cannot see the table, and leaves both in scope.
+// mergeSource binds the source of MERGE, which cannot reference the target, and leaves both in scope.
 func (b *Binder) mergeSource(s *scope, t *logical.TableRef, n *pg.MergeStmt) error {
 	own := b.targetSource(s, t, n.Relation)
 	own.reach, own.named, t.Target = false, false, false
@@ -281,7 +281,7 @@ func (b *Binder) mergeInsert(s *scope, change *logical.Change, n *pg.MergeWhenCl
 		row = rows[0]
 	}
 	change.Named = append(change.Named, columns[:len(row)]...)
-	if b.rule { // which keeps what is written
+	if b.rule { // a rule is stored as written
 		var out []logical.Assign
 		for i, e := range row {
 			out = append(out, logical.Assign{Column: columns[i], Expr: e})

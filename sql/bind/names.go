@@ -63,7 +63,7 @@ func (ac *accessTracker) UseRelation(oid types.OID, mode kv.Mode) {
 	ac.useList = append(ac.useList, logical.Use{Relation: oid, Mode: uint8(mode)})
 }
 
-// useAll adds what another binder has noted.
+// useAll adds the relation uses that another binder has recorded.
 func (ac *accessTracker) useAll(uses []logical.Use) {
 	for _, use := range uses {
 		ac.UseRelation(use.Relation, kv.Mode(use.Mode))
@@ -73,8 +73,8 @@ func (ac *accessTracker) useAll(uses []logical.Use) {
 // Uses returns the relations that were read or written by what has been bound, with their lock modes.
 func (ac *accessTracker) Uses() []logical.Use { return ac.useList }
 
-// useFamily calls use for a table and, unless it is ONLY that table, for those that inherit from it. Of a partitioned table
-// the plan says which partitions are read (plan.Parts).
+// useFamily records the use of a table and, without ONLY, of its descendants. For a partitioned table, the plan determines
+// which partitions are read (plan.Parts).
 func (ac *accessTracker) useFamily(rel *desc.Relation, inherit bool, mode kv.Mode) {
 	ac.UseRelation(rel.OID, mode)
 	if !inherit || len(rel.Children) == 0 || rel.Partition != nil || ac.defining {
@@ -114,8 +114,8 @@ func parseStored(text string) (*pg.Node, error) {
 	return list[0].Node, nil
 }
 
-// systemExpr binds an expression of the program's own, such as a built-in
-// function's default argument, in pg_catalog alone.
+// systemExpr binds an internal expression, such as a built-in function's default argument, with only pg_catalog in the search
+// path.
 func (b *Binder) systemExpr(text string) (expr.Expr, error) {
 	node, err := parser.StoredExpr(text)
 	if err != nil {
@@ -180,7 +180,7 @@ func (b *Binder) storedNode(node *pg.Node, cols []logical.Col) (expr.Expr, error
 	}
 	inner := b.fork()
 	inner.stored, inner.views = true, nil
-	inner.ofRelation = byColumn[relationColumn]{} // what a constraint reads, the user need not
+	inner.ofRelation = byColumn[relationColumn]{} // the user needs no privileges on the columns that a constraint reads
 	inner.viewDepth++
 	inner.Routine, inner.Variables = nil, nil
 	q := &query{out: &logical.Query{}, outer: map[expr.ColumnID]bool{}, clause: InCheck}

@@ -8,23 +8,23 @@ import (
 	"datapunk/sql/logical"
 )
 
-// needs are what a statement needs, one for each mention of a relation. All binders of the statement share them.
+// needs collects a statement's privilege checks, one for each reference to a relation. All binders of the statement share it.
 type needs struct {
 	list   []*logical.Need
 	with   []withQuery
 	places map[*logical.CTE]int // in with
-	open   []int                // those of with that are being bound, each within the one before
-	// policies are what those of a table need, by the mention of the table.
+	open   []int                // the stack of entries of with that are being bound
+	// policies has the checks that a table's policies add, by the table's reference.
 	policies map[*logical.Need][]*logical.Need
 	// masked maps the subqueries that compute masks to their relations.
 	masked map[logical.FromItem]*desc.Relation
-	// query: the statement is one, whose needs are checked when it runs.
+	// query is set if the statement is a query, whose checks are made when it runs.
 	query bool
-	// level: a call's result depends on the compatibility level.
+	// level is set if a call's result depends on the compatibility level.
 	level bool
 }
 
-// withQuery is one that changes nothing: nobody needs privileges for it if nothing reads it.
+// withQuery records the checks of a read-only WITH query. They are skipped if nothing reads it.
 type withQuery struct {
 	cte      *logical.CTE
 	from, to int // in the list
@@ -55,7 +55,7 @@ func (n *needs) read(cte *logical.CTE) {
 	}
 }
 
-// unread tells a query of WITH that does not run. One that is read once is a part of what reads it.
+// unread reports whether a WITH query never runs. One with a single reference runs only if its reader does.
 func (n *needs) unread(w *withQuery) bool {
 	c := w.cte
 	if c == nil || c.Changes || c.References == 0 {
@@ -65,7 +65,7 @@ func (n *needs) unread(w *withQuery) bool {
 	return part && w.by >= 0 && n.unread(&n.with[w.by])
 }
 
-// ofUnread tells, by their places in the list, the needs of such queries. It is nil if there are none.
+// ofUnread marks, by index in the list, the checks of WITH queries that never run. It returns nil if there are none.
 func (n *needs) ofUnread() (list []bool) {
 	for i := range n.with {
 		w := &n.with[i]
@@ -82,7 +82,7 @@ func (n *needs) ofUnread() (list []bool) {
 	return list
 }
 
-// need notes a mention of a relation, and what it needs whatever the columns are.
+// need records a reference to a relation, with the privileges that it needs regardless of columns.
 func (ac *accessTracker) need(rel *desc.Relation, privilege desc.Privilege) *logical.Need {
 	n := &logical.Need{Relation: rel.OID, Level: rel.Level, As: ac.User, Privilege: privilege, Inner: ac.viewDepth > 0}
 	if rel.OID != ac.Fills {
@@ -91,7 +91,7 @@ func (ac *accessTracker) need(rel *desc.Relation, privilege desc.Privilege) *log
 	return n
 }
 
-// mentioned says by which mention columns are read.
+// mentioned associates columns with the privilege check of their table reference.
 func (ct *columnTable) mentioned(rel *desc.Relation, cols []logical.Col, need *logical.Need) {
 	for _, c := range cols {
 		ct.ofRelation.set(c.ID, relationColumn{rel, c.Number, need})
@@ -105,7 +105,7 @@ func (ct *columnTable) needOrigin(id expr.ColumnID) {
 	}
 }
 
-// hidden notes that what has been needed since there were so many needs is a table's policies' business.
+// hidden attributes the checks from index since on to a table's policies.
 func (n *needs) hidden(table *logical.Need, since int) {
 	if since == len(n.list) {
 		return
@@ -133,7 +133,7 @@ func needColumn(n *logical.Need, column int16, privilege desc.Privilege) {
 	n.Columns = append(n.Columns, logical.ColumnNeed{Column: column, Privilege: privilege})
 }
 
-// needWritten notes what is needed on a column of the table that a query changes, and of the views on the way.
+// needWritten records a privilege on a column of the query's target table, and of the views above it.
 func needWritten(q *query, column int16, privilege desc.Privilege) {
 	v := q.through
 	if v == nil {
@@ -149,7 +149,7 @@ func needWritten(q *query, column int16, privilege desc.Privilege) {
 	}
 }
 
-// needTarget notes that a query needs more on what it changes.
+// needTarget adds a privilege to the check on the query's target.
 func (q *query) needTarget(privilege desc.Privilege) {
 	q.need.Privilege |= privilege
 	if v := q.through; v != nil {
@@ -159,7 +159,7 @@ func (q *query) needTarget(privilege desc.Privilege) {
 	}
 }
 
-// needLocked notes that rows are locked of what an item of FROM reads.
+// needLocked adds the UPDATE privilege that locking a FROM item's rows requires.
 func (ct *columnTable) needLocked(cols []logical.Col) {
 	if len(cols) > 0 && ct.ofRelation.of(cols[0].ID).need != nil {
 		ct.ofRelation.of(cols[0].ID).need.Privilege |= desc.Update
@@ -169,8 +169,8 @@ func (ct *columnTable) needLocked(cols []logical.Col) {
 // Needed are the needs of a statement that is no query.
 func (ac *accessTracker) Needed() []*logical.Need { return ac.needed() }
 
-// needed are the needs of the whole statement, in the order in which PostgreSQL checks them: of views that are
-// read, of what the statement itself mentions, of what subqueries and views do, of functions.
+// needed returns the statement's checks in PostgreSQL's order: views that are read, the statement's own relations, those in
+// subqueries and views, and functions.
 func (ac *accessTracker) needed() []*logical.Need {
 	var views, outer, inner, functions []*logical.Need
 	unread := ac.needs.ofUnread()
@@ -192,7 +192,7 @@ func (ac *accessTracker) needed() []*logical.Need {
 	return slices.Concat(views, outer, inner, functions)
 }
 
-// Behind are the relations that a view reads, at any depth, and as whom.
+// Behind returns the checks for the relations that a view reads at any depth, each with its role.
 func (b *Binder) Behind(view *desc.Relation) ([]*logical.Need, error) {
 	if _, err := b.ViewQuery(view); err != nil {
 		return nil, err

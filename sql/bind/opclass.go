@@ -30,7 +30,7 @@ func (ns *namespace) HasClasses(method string) bool {
 
 var OpClassWords = map[pg.ObjectType]string{pg.ObjectType_OBJECT_OPCLASS: "operator class", pg.ObjectType_OBJECT_OPFAMILY: "operator family"}
 
-// LookupOperatorFamily finds an operator class or family by name; of those of the system only the OID is known.
+// LookupOperatorFamily finds an operator class or family by name. For a built-in one, only the OID is set.
 func (ns *namespace) LookupOperatorFamily(kind pg.ObjectType, method string, parts []string) (*desc.OperatorFamily, error) {
 	if !ns.HasClasses(method) {
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "access method \"%s\" does not exist", method)
@@ -127,8 +127,9 @@ func (rs *overloadResolver) deriveKey(k *desc.IndexKey, c *desc.OperatorClass, n
 	return nil
 }
 
-// formed tells a class of an extension's whose operators compare as the form of its type does. Those that do not say how they
-// compare an index is not searched by; but = has to, except in the default B-tree class of a form with a key (inexactKey).
+// formed reports whether the operators of an extension's class compare as its type's Form does. An index is not searched by
+// operators that do not declare their comparison. But = must declare it, except in the default B-tree class of a Form with a
+// key (inexactKey).
 func (rs *overloadResolver) formed(c *desc.OperatorClass) bool {
 	strategies := map[string][]string{"btree": {1: "<", 2: "<=", 3: "=", 4: ">=", 5: ">"}, "hash": {1: "="}}[c.Method]
 	if c.Method == "btree" && strings.HasSuffix(c.Name, "_pattern_ops") { // see desc.IndexKey.Order
@@ -152,7 +153,7 @@ func (rs *overloadResolver) formed(c *desc.OperatorClass) bool {
 	})
 }
 
-// builtinOf is the type whose own operator class has the operators of a user's, 0 if there is none.
+// builtinOf returns the type whose built-in operator class has the same operators as a user-defined class, or 0.
 func (rs *overloadResolver) builtinOf(c *desc.OperatorClass) (of types.OID) {
 	system.Classes(system.AccessMethod(c.Method), func(class, input types.OID, operators []system.Member) bool {
 		some := false
@@ -175,8 +176,7 @@ func (rs *overloadResolver) builtinOf(c *desc.OperatorClass) (of types.OID) {
 	return of
 }
 
-// classOperator finds the operator by which values of a user's base type are sorted or grouped: that of its
-// default operator class.
+// classOperator returns the sort or grouping operator of a user-defined base type, from its default operator class.
 func (rs *overloadResolver) classOperator(name string, t *types.Type) (*function.Operator, error) {
 	strategy := map[string]int16{"<": 1, "<=": 2, "=": 3, ">=": 4, ">": 5}[name]
 	if c := system.OwnDefault(rs.Catalog, "btree", t); c != nil && (rs.formed(c) || system.OrderedAs(system.AccessMethod("btree"), t, rs.builtinOf(c)) == 0) {
@@ -189,7 +189,7 @@ func (rs *overloadResolver) classOperator(name string, t *types.Type) (*function
 	return nil, pgerr.Newf(pgerr.UndefinedFunction, "operator does not exist: %s", rs.operatorText(name, t, t))
 }
 
-// sameOperator tells whether two operators do the same, by their functions.
+// sameOperator reports whether two operators have the same implementation.
 func (rs *overloadResolver) sameOperator(x, y types.OID) bool {
 	p, q := rs.Functions.Operator(x), rs.Functions.Operator(y)
 	return x == y || p != nil && q != nil && p.Func != nil && q.Func != nil && p.Func.Source == q.Func.Source

@@ -33,8 +33,8 @@ func (ns *namespace) OperatorName(list []*pg.Node, location int32) (string, *fun
 // bareOperator is an operator's name without its schema.
 func bareOperator(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
 
-// operatorsNamed lists the operators of a name: those of its schema if it has one, else those
-// along the search path, of which the first of the same operands counts.
+// operatorsNamed returns the operators with a name: in its schema if it is qualified, and otherwise along the search path,
+// where the first for each pair of operand types wins.
 func (ns *namespace) operatorsNamed(name string) []*function.Operator {
 	return ns.operatorsExcept(name, nil)
 }
@@ -85,7 +85,7 @@ func (rs *overloadResolver) ResolveOperator(name string, left, right *types.Type
 	return rs.chooseOperator(rs.operatorsNamed(name), name, left, right, location)
 }
 
-// ownOperator chooses among PostgreSQL's own operators: what a type is sorted and grouped by.
+// ownOperator returns the operator by which a type is sorted or grouped, regardless of the search path.
 func (rs *overloadResolver) ownOperator(name string, t *types.Type, location int32) (*function.Operator, error) {
 	if t.Undomained().Like != nil {
 		return rs.classOperator(name, t.Undomained())
@@ -226,7 +226,7 @@ func (b *Binder) operate(q *query, name string, fixed *function.Operator, left, 
 	return call, b.calls(op.Func)
 }
 
-// noteCall remembers what calling a function means for the query.
+// noteCall records the effects of a function call on the query, such as volatility.
 func (rs *overloadResolver) noteCall(q *query, fn *function.Func) {
 	if fn.Volatility == function.Volatile {
 		for p := q; p != nil; p = p.parent {

@@ -60,7 +60,7 @@ func (b *Binder) StorePolicy(rel *desc.Relation, p *desc.Policy, using, check *p
 	return nil
 }
 
-// PolicyText gives an expression of a policy as it is to be shown, over a table's row.
+// PolicyText binds a policy's expression over a table's row, for printing.
 func (b *Binder) PolicyText(rel *desc.Relation, text string) (expr.Expr, *logical.TableRef, error) {
 	q := b.newQuery(nil)
 	t, err := b.tableRef(q, rel, nil)
@@ -71,8 +71,8 @@ func (b *Binder) PolicyText(rel *desc.Relation, text string) (expr.Expr, *logica
 	return e, t, err
 }
 
-// policyCondition binds the stored expression of a policy over the columns of a row, which the user need
-// not be allowed to read; what it reads besides, he must.
+// policyCondition binds a policy's stored expression over the columns of a row. The user needs no privileges on those columns,
+// but does on anything else that it reads.
 func (b *Binder) policyCondition(q *query, rel *desc.Relation, cols []logical.Col, text string) (expr.Expr, error) {
 	if slices.Contains(b.policing, rel.OID) {
 		return nil, pgerr.Newf(pgerr.InvalidObjectDefinition, "infinite recursion detected in policy for relation \"%s\"", rel.Name)
@@ -111,8 +111,8 @@ func (b *Binder) policyCondition(q *query, rel *desc.Relation, cols []logical.Co
 	}), nil
 }
 
-// policies are those of a table for a command and the user: one of the permissive ones must hold, and
-// all of the restrictive ones.
+// policies returns a table's policies for a command and the current user. At least one permissive policy must hold, and all
+// restrictive ones.
 func (b *Binder) policies(rel *desc.Relation, command byte) (permissive, restrictive []*desc.Policy) {
 	for i := range rel.Policies {
 		p := &rel.Policies[i]
@@ -130,7 +130,7 @@ func (b *Binder) policies(rel *desc.Relation, command byte) (permissive, restric
 	return permissive, restrictive
 }
 
-// secured tells whether the policies of a table hold for the user. With row_security off it fails then.
+// secured reports whether a table's policies apply to the user. If they do and row_security is off, it fails.
 func (b *Binder) secured(rel *desc.Relation, writes bool) (bool, error) {
 	if !privilege.Secured(b.Catalog, b.User, rel, b.Unforced) && !(writes && privilege.SecuredInternal(b.Catalog, b.User, rel)) {
 		return false, nil
@@ -145,8 +145,8 @@ func (b *Binder) secured(rel *desc.Relation, writes bool) (bool, error) {
 	return true, nil
 }
 
-// guards are what policies for a command ask of a row: the permissive ones together first, then each
-// restrictive one. using: their USING expressions, else those for new rows.
+// guards returns the conditions that the policies for a command impose on a row: first the permissive ones combined, and then
+// each restrictive one. using selects their USING expressions instead of the checks for new rows.
 func (b *Binder) guards(q *query, rel *desc.Relation, cols []logical.Col, of logical.GuardedRow, command byte, using bool) ([]logical.Guard, error) {
 	permissive, restrictive := b.policies(rel, command)
 	bind := func(p *desc.Policy) (expr.Expr, error) {
@@ -170,7 +170,7 @@ func (b *Binder) guards(q *query, rel *desc.Relation, cols []logical.Col, of log
 			any = append(any, e)
 		}
 	}
-	// Beside a policy that lets every row through the others never run, and the user needs no rights to what they read.
+	// If one policy admits every row, the others never run, and the user needs no privileges on what they read.
 	if at := slices.IndexFunc(any, expr.IsTrue); at >= 0 {
 		any = any[at : at+1]
 		for _, n := range b.needs.list[since:] {
@@ -218,7 +218,7 @@ func (b *Binder) secure(q *query, t *logical.TableRef, commands string) error {
 	return nil
 }
 
-// secureLocked hides the rows of a table that who reads it may not lock.
+// secureLocked hides the rows of a table that its reader may not lock.
 func (b *Binder) secureLocked(t *logical.TableRef) (err error) {
 	if t.Reader == 0 {
 		return nil
@@ -232,8 +232,8 @@ func (b *Binder) secureLocked(t *logical.TableRef) (err error) {
 	return err
 }
 
-// guard adds to a change what the policies of its table ask: which rows it may touch, and what it may
-// make of them. Where the statement reads the table, rows must be visible before and after.
+// guard adds the target table's policies to a change: which rows it may affect, and which new rows it may write. If the
+// statement reads the table, rows must also be visible before and after the change.
 func (b *Binder) guard(q *query, change *logical.Change) (err error) {
 	if !b.Inline || !change.Table.Relation.Secured {
 		return nil
@@ -287,7 +287,7 @@ func (b *Binder) guardChange(q *query, change *logical.Change, reads bool) error
 			ask(&change.Updated, change.NewRow, logical.FreshRow, 'w', false)
 		}
 	case logical.Merge:
-		var any []logical.Guard // whatever it does, it needs what the policies read
+		var any []logical.Guard // the privileges on what the policies read are needed for any action
 		for _, command := range []byte("wd") {
 			ask(&any, t.Cols, logical.TargetRow, command, true)
 		}

@@ -5,14 +5,14 @@ import (
 	"datapunk/types"
 )
 
-// family is what the polymorphic parameters of a function stand for (manual, 38.2.5): nil
-// where no argument tells.
+// family has the actual types of a function's polymorphic parameters (PostgreSQL manual, 38.2.5). One is nil if no argument
+// determines it.
 type family struct {
 	elem, array, span, multi       *types.Type // anyelement, anyarray, anyrange, anymultirange
 	common, commonSpan, commonMany *types.Type // anycompatible, anycompatiblerange, anycompatiblemultirange
 }
 
-// family finds what the arguments say, or how they contradict each other.
+// family deduces the polymorphic types from the arguments, and fails if they are inconsistent.
 func (rs *overloadResolver) family(declared, actual []*types.Type) (*family, error) {
 	f := &family{}
 	var compatible []*types.Type
@@ -99,10 +99,10 @@ func (rs *overloadResolver) family(declared, actual []*types.Type) (*family, err
 	return f, nil
 }
 
-// isArray tells what has elements that a function may take.
+// isArray reports whether a type, under its domains, is an array, int2vector or oidvector.
 func isArray(t *types.Type) bool { return t.Undomained().IsArray() || t.Undomained().IsVector() }
 
-// isNo says that an argument is not what its parameter asks for.
+// isNo returns the error for an argument that does not match its polymorphic parameter.
 func (rs *overloadResolver) isNo(declared *types.Type, what string, t *types.Type) error {
 	return pgerr.Newf(pgerr.DatatypeMismatch, "argument declared %s is not %s but type %s", declared.Name, what, rs.FormatType(t))
 }
@@ -151,7 +151,7 @@ func (rs *overloadResolver) commonOf(list []*types.Type) *types.Type {
 	return common
 }
 
-// consistent tells whether a candidate's polymorphic parameters can take the arguments.
+// consistent reports whether a candidate's polymorphic parameters can take the arguments.
 func (rs *overloadResolver) consistent(c candidate, args []*types.Type) bool {
 	poly, enum, alone := false, false, false
 	for _, d := range c.args {
@@ -179,15 +179,14 @@ func (rs *overloadResolver) consistent(c candidate, args []*types.Type) bool {
 	return true
 }
 
-// Resolve finds what a polymorphic type of a function stands for when it is called.
+// Resolve returns the actual type of a function's polymorphic type t in a call.
 func (rs *overloadResolver) Resolve(declared, actual []*types.Type, t *types.Type) (*types.Type, error) {
 	_, t, err := rs.unify(declared, actual, t)
 	return t, err
 }
 
-// unify finds what the polymorphic parameters of a function stand for, and returns the
-// parameters' and the result's concrete types. unknown arguments become text where nothing
-// else decides.
+// unify resolves a function's polymorphic types, and returns the actual parameter and result types. Arguments of type unknown
+// become text if nothing else determines them.
 func (rs *overloadResolver) unify(declared []*types.Type, actual []*types.Type, result *types.Type) ([]*types.Type, *types.Type, error) {
 	poly := result.Polymorphic()
 	for _, d := range declared {

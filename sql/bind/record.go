@@ -8,8 +8,8 @@ import (
 	"datapunk/types"
 )
 
-// recordColumns says which columns an expression of type record has, as far as can be
-// known: a call of a function with OUT parameters, or a subquery's column that is one.
+// recordColumns returns the columns of an expression of type record, if they are known: for a call of a function with OUT
+// parameters, or a subquery's column that is such a call.
 func (b *Binder) recordColumns(e expr.Expr) []logical.Col {
 	switch n := e.(type) {
 	case *expr.Column:

@@ -12,8 +12,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// references walks a parse tree and calls found on the table names that mean a WITH query
-// from outside the tree, with what they stand within (see the constants) or "".
+// references walks a parse tree, and calls found for each table name that refers to a WITH query outside the tree. within names
+// the construct that contains it (see the constants), or is "".
 type references struct {
 	hidden []string // names of WITH queries on the way
 	within string
@@ -151,8 +151,7 @@ func (r *references) selectStmt(n *pg.SelectStmt) error {
 	return r.in(right, n.Rarg.ProtoReflect())
 }
 
-// dependencyOrder puts the queries of a WITH RECURSIVE in an order in which each comes behind
-// those that it reads, and tells which read themselves.
+// dependencyOrder sorts the queries of WITH RECURSIVE topologically, and reports which of them reference themselves.
 func (b *Binder) dependencyOrder(list []*pg.CommonTableExpr) ([]*pg.CommonTableExpr, map[*pg.CommonTableExpr]bool, error) {
 	recursive := map[*pg.CommonTableExpr]bool{}
 	needs := map[*pg.CommonTableExpr]map[*pg.CommonTableExpr]bool{}
@@ -191,8 +190,7 @@ func (b *Binder) dependencyOrder(list []*pg.CommonTableExpr) ([]*pg.CommonTableE
 	return list, recursive, nil
 }
 
-// wellFormed checks where a recursive query refers to itself, and what stands around its
-// UNION.
+// wellFormed checks the position of a recursive query's self-reference, and the clauses around its UNION.
 func (b *Binder) wellFormed(c *pg.CommonTableExpr) error {
 	n := c.Ctequery.GetSelectStmt()
 	if n == nil {

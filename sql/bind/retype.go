@@ -11,10 +11,9 @@ import (
 	"datapunk/types/format"
 )
 
-// Retyped reads a stored expression over a table's columns anew after they have changed
-// their types: printed as it was with names, it is bound as if written today, as
-// PostgreSQL's ALTER COLUMN TYPE does. With condition it must give a boolean. column is
-// its number if it has become a column and nothing else. before has the catalog as it was.
+// Retyped rebinds a stored expression after its table's columns have changed types. Like PostgreSQL's ALTER COLUMN TYPE, it
+// prints the expression with names and binds that text again. If condition is set, the result must be boolean. column is
+// nonzero if the result is just a column. before has the old catalog.
 func (b *Binder) Retyped(before *Binder, stored string, from, to *desc.Relation, condition bool) (text string, e expr.Expr, column int16, err error) {
 	cols := StoredColumns(from, before.Catalog.Type)
 	old, err := before.Stored(stored, cols)
@@ -46,7 +45,7 @@ func (b *Binder) Retyped(before *Binder, stored string, from, to *desc.Relation,
 	}
 	b.nextID = inner.nextID
 	if err != nil {
-		placeless := *pgerr.Of(err) // what it points into is no text of the user's
+		placeless := *pgerr.Of(err) // the position refers to a text that the user did not write
 		placeless.Position = 0
 		return "", nil, 0, &placeless
 	}

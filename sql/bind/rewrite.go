@@ -17,16 +17,15 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// A statement that changes a relation with rules becomes several (PostgreSQL manual, 41.4): itself,
-// unless a rule stands instead of it, and the statements of the rules. Each of those reads the rows that
-// the first one does: its FROM and WHERE are added to their own, and OLD and NEW are put out of the way
-// by what they mean there. So expressions of the first one may be computed several times, with results
-// of their own if they are volatile, as in PostgreSQL.
+// A statement that changes a relation with rules is rewritten to several (PostgreSQL manual, 41.4): the original, unless an
+// INSTEAD rule replaces it, and the rules' actions. Each action reads the same rows as the original: the original's FROM and
+// WHERE are added to it, and OLD and NEW are replaced by their expressions. So, as in PostgreSQL, the original's expressions
+// may be evaluated several times, and volatile ones may give different results.
 
-// rewriting is a statement while rules are applied to it, and to what they put in its place.
+// rewriting is the state of applying rules to a statement, and recursively to their actions.
 type rewriting struct {
 	*Binder
-	active []occasion // whose rules are being applied
+	active []occasion // the relations and events whose rules are being applied
 }
 
 // occasion is a kind of statement on one relation.
@@ -35,7 +34,7 @@ type occasion struct {
 	event    byte
 }
 
-// origin is where one of the resulting statements comes from.
+// origin says where a resulting statement comes from.
 type origin uint8
 
 const (
@@ -45,7 +44,7 @@ const (
 	besides
 )
 
-// product is one of them.
+// product is a statement that results from rewriting.
 type product struct {
 	*logical.Query
 	from origin
@@ -83,19 +82,19 @@ func (b *Binder) rulesOf(rel *desc.Relation, event byte) []*desc.Rule {
 	return list
 }
 
-// ruledView tells a view with rules that stand instead of a statement.
+// ruledView reports whether a view has INSTEAD rules for a command.
 func (b *Binder) ruledView(rel *desc.Relation, verb string) bool {
 	event := map[string]byte{"insert into": '3', "update": '2', "delete from": '4'}[verb]
 	return slices.ContainsFunc(b.rulesOf(rel, event), func(r *desc.Rule) bool { return r.Instead })
 }
 
-// ruledBehind tells a view with rules for a statement on another view over it, while they have not been applied to it.
+// ruledBehind reports whether a view under the statement's target view has rules that have not been applied yet.
 func (b *Binder) ruledBehind(rel *desc.Relation, verb string) bool {
 	event := map[string]byte{"insert into": '3', "update": '2', "delete from": '4'}[verb]
 	return !slices.Contains(b.passed, rel.OID) && len(b.rulesOf(rel, event)) > 0
 }
 
-// noConflict refuses ON CONFLICT where rules would have to tell INSERT from UPDATE.
+// noConflict refuses ON CONFLICT on a table with INSERT or UPDATE rules.
 func (b *Binder) noConflict(rel *desc.Relation) error {
 	if slices.ContainsFunc(rel.Rules, func(r desc.Rule) bool { return r.Event == '2' }) ||
 		slices.ContainsFunc(b.rulesOf(rel, '3'), func(r *desc.Rule) bool { return len(r.Actions) > 0 }) {
@@ -104,8 +103,8 @@ func (b *Binder) noConflict(rel *desc.Relation) error {
 	return nil
 }
 
-// rewritten binds a statement on a relation with rules; nil if there are none. A statement that is not
-// to run now is bound as it is written: the rules are those of the time when it runs.
+// rewritten binds a statement on a relation with rules, and returns nil if there are none. It also returns nil for a statement
+// that will not run now, since the rules at the time of execution apply.
 func (b *Binder) rewritten(node *pg.Node, parent *scope) (*logical.Query, error) {
 	if !b.Inline {
 		return nil, nil
@@ -114,7 +113,7 @@ func (b *Binder) rewritten(node *pg.Node, parent *scope) (*logical.Query, error)
 	rel, err := b.Relation(name)
 	view := err == nil && rel.Kind == desc.ViewKind && rel.OID >= desc.FirstUser
 	if err != nil || len(rel.Rules) == 0 && !view {
-		return nil, nil // what is wrong, the statement tells itself
+		return nil, nil // binding the statement reports the error
 	}
 	if set := node.GetUpdateStmt().GetTargetList(); !view && len(set) == 1 && set[0].GetResTarget().GetName() == desc.ShadowState && b.isMigrating(rel) {
 		return nil, nil // the backfill of a migration
@@ -149,7 +148,7 @@ func (b *Binder) rewritten(node *pg.Node, parent *scope) (*logical.Query, error)
 	case b.copied:
 		return alone(list, "COPY")
 	}
-	// The tag and the rows are those of the statement itself, or of the last like it instead of it.
+	// The tag and rows come from the original statement, or else from the last INSTEAD action with the same command.
 	main := slices.IndexFunc(list, func(p product) bool { return p.from == original })
 	for i, p := range list {
 		if main < 0 || list[main].from != original {
@@ -174,7 +173,7 @@ func (b *Binder) rewritten(node *pg.Node, parent *scope) (*logical.Query, error)
 	return q, nil
 }
 
-// alone is what rules make of a statement that must stay one, since it is in WITH or COPY.
+// alone returns the result of rewriting a statement that must remain a single one, because it is in WITH or COPY.
 func alone(list []product, place string) (*logical.Query, error) {
 	refuse := func(what string) (*logical.Query, error) {
 		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "%s rules are not supported for %s", what, place)
@@ -196,7 +195,7 @@ func alone(list []product, place string) (*logical.Query, error) {
 	return refuse("multi-statement DO INSTEAD")
 }
 
-// apply gives the statements that rules make of one.
+// apply returns the statements into which rules rewrite one.
 func (w *rewriting) apply(rel *desc.Relation, command logical.Command, from origin, bind maker) ([]product, error) {
 	at := occasion{rel.OID, events[command]}
 	rules := w.rulesOf(rel, at.event)
@@ -219,7 +218,7 @@ func (w *rewriting) apply(rel *desc.Relation, command logical.Command, from orig
 	m := w.meet(rel, q)
 	m.generate()
 	var list []product
-	var passed []expr.Expr // what rows must meet for which no rule stands instead
+	var passed []expr.Expr // the conditions for rows that no INSTEAD rule handles
 	replaced, answered := false, false
 	for _, rule := range rules {
 		cond, err := m.condition(w.Binder, rule)
@@ -281,13 +280,13 @@ func (w *rewriting) apply(rel *desc.Relation, command logical.Command, from orig
 	return list, nil
 }
 
-// passesTo tells that a statement on a view changes another relation in truth, which has rules.
+// passesTo reports whether a statement on a view actually changes another relation that has rules.
 func (b *Binder) passesTo(rel *desc.Relation, command logical.Command, q *logical.Query) bool {
 	return q.Change != nil && q.Change.Table.Relation.OID != rel.OID && len(b.rulesOf(q.Change.Table.Relation, events[command])) > 0
 }
 
-// beyond binds a statement to which the rules of its relation do not apply, or do no more. If that is a view, those of what lies
-// behind it do.
+// beyond binds a statement to which its relation's rules do not apply, or have been applied. If the relation is a view, it
+// applies the rules of the underlying relation.
 func (w *rewriting) beyond(rel *desc.Relation, command logical.Command, from origin, bind maker) ([]product, error) {
 	q, err := bind(false)
 	if err != nil || !w.passesTo(rel, command, q) {
@@ -303,8 +302,8 @@ func (w *rewriting) beyond(rel *desc.Relation, command logical.Command, from ori
 	})
 }
 
-// act binds a statement of a rule for the rows of another, and applies rules to it in turn. answers
-// tells that its RETURNING gives the rows that the other one asks for.
+// act binds a rule's action for the rows of the original statement, and applies rules to it in turn. answers reports that its
+// RETURNING list provides the original's.
 func (w *rewriting) act(m *meeting, a *desc.RuleAction, cond expr.Expr, kind origin) (list []product, answers bool, err error) {
 	if a.Notify != nil {
 		q, err := w.notification(a.Notify)
@@ -338,7 +337,7 @@ func (w *rewriting) act(m *meeting, a *desc.RuleAction, cond expr.Expr, kind ori
 	return list, answers, err
 }
 
-// notification is NOTIFY as a query, whose row nobody gets.
+// notification binds NOTIFY as a query whose row is discarded.
 func (b *Binder) notification(n *desc.Notification) (*logical.Query, error) {
 	e, err := b.systemExpr("pg_notify(" + deparse.Literal(n.Channel) + ", " + deparse.Literal(n.Payload) + ")")
 	if err != nil {
@@ -349,7 +348,7 @@ func (b *Binder) notification(n *desc.Notification) (*logical.Query, error) {
 	return q.out, nil
 }
 
-// ruling is a binder for what a rule of a relation says, in the name of the relation's owner.
+// ruling returns a binder for the text of a relation's rule, with the privileges of the relation's owner.
 func (b *Binder) ruling(rel *desc.Relation, text string) *Binder {
 	inner := b.fork()
 	inner.stored, inner.User, inner.sql = true, rel.Owner, text
@@ -363,7 +362,7 @@ func (b *Binder) ruling(rel *desc.Relation, text string) *Binder {
 type meeting struct {
 	rel   *desc.Relation
 	query *logical.Query
-	from  []logical.FromItem // of which the first gives the old rows, if there are any
+	from  []logical.FromItem // the first item provides the old rows, if there are any
 	old   []logical.Col      // columns of those
 	where expr.Expr
 	fresh map[int16]expr.Expr // values of NEW
@@ -435,7 +434,7 @@ func columnOfRow(c logical.Col) expr.Expr {
 	return &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: c.ID, Name: c.Name}
 }
 
-// sourceRef reads what INSERT takes its rows from, by the columns that it has there.
+// sourceRef returns a FROM item for the source of INSERT, with the same column IDs.
 func sourceRef(q *logical.Query) *logical.SubqueryRef {
 	ref := &logical.SubqueryRef{Query: q, Alias: "*SELECT*", Lateral: len(q.Outer) > 0}
 	for i, t := range VisibleTargets(q) {
@@ -444,7 +443,7 @@ func sourceRef(q *logical.Query) *logical.SubqueryRef {
 	return ref
 }
 
-// scope offers OLD and NEW to what a rule says.
+// scope returns the scope in which a rule sees OLD and NEW.
 func (m *meeting) scope(b *Binder) *scope {
 	s := &scope{q: b.newQuery(nil)}
 	item := &logical.SubqueryRef{View: m.rel, Row: b.Catalog.Type(m.rel.RowType)}
@@ -470,7 +469,7 @@ func (m *meeting) scope(b *Binder) *scope {
 	return s
 }
 
-// condition binds that of a rule, nil if it has none.
+// condition binds a rule's WHERE condition. It returns nil if there is none.
 func (m *meeting) condition(b *Binder, rule *desc.Rule) (expr.Expr, error) {
 	if rule.Cond == "" {
 		return nil, nil
@@ -520,7 +519,7 @@ func (m *meeting) join(q *logical.Query, rows bool, cond expr.Expr) error {
 	return nil
 }
 
-// reads tells an expression over the old rows.
+// reads reports whether an expression references the old rows.
 func (m *meeting) reads(e expr.Expr) bool {
 	found := false
 	expr.Walk(e, func(e expr.Expr) bool {
@@ -535,8 +534,7 @@ func (m *meeting) reads(e expr.Expr) bool {
 	return found
 }
 
-// selected gives what INSERT takes its rows from the form of a SELECT, to which FROM and WHERE can be
-// added.
+// selected converts the source of INSERT to a SELECT, to which FROM and WHERE can be added.
 func selected(q *logical.Query) *logical.Query {
 	switch {
 	case q == nil:
@@ -577,7 +575,7 @@ func (m *meeting) restrict(conds []expr.Expr) {
 	}
 }
 
-// answer lets RETURNING of a statement read what that of a rule's statement gives for its columns.
+// answer makes a statement's RETURNING list read the values that a rule action's RETURNING list provides for its columns.
 func (m *meeting) answer(b *Binder, q *logical.Query, answers bool) error {
 	if q.Change == nil {
 		return nil

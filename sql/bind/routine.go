@@ -12,7 +12,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// Routine is an SQL function as one call sees it: what a statement of its body is bound with.
+// Routine is a SQL function as specialized for one call. It is the context in which the statements of its body are bound.
 type Routine struct {
 	Func *function.Func
 	Args []*types.Type // the parameters $1, $2 … as called
@@ -20,15 +20,15 @@ type Routine struct {
 	Return  *types.Type
 	Columns []types.Field
 	Last    bool // the statement gives the result
-	// Collation is that of the call, and so of all parameters that have one; 0 if they have their types'.
+	// Collation is the call's collation, which all collatable parameters take. If it is 0, they have their types' collations.
 	Collation types.OID
 
-	values []expr.Expr // of the parameters, where the body is put in place of the call
+	values []expr.Expr // the arguments, if the body is being inlined
 	uses   []int       // how often each is mentioned
 }
 
-// argument finds a parameter by its name, which a column of that name goes before: p, f.p, or
-// a field of either. It is nil if there is none.
+// argument resolves p, f.p, or a field of either, to a parameter. A column of the same name takes precedence. It returns nil if
+// there is no such parameter.
 func (b *Binder) argument(s *scope, parts []string, location int32) (expr.Expr, error) {
 	r := b.Routine
 	if len(parts) > 1 && parts[len(parts)-1] == "" { // p.* is p
@@ -51,7 +51,7 @@ func (b *Binder) argument(s *scope, parts []string, location int32) (expr.Expr, 
 	return e, nil
 }
 
-// parameterOf is $n, or what it stands for.
+// parameterOf returns $n, or its argument if the body is being inlined.
 func (b *Binder) parameterOf(s *scope, n int) expr.Expr {
 	r := b.Routine
 	if r.values == nil {
@@ -101,13 +101,12 @@ func Body(f *function.Func, backslashes bool) ([]parser.Statement, error) {
 	return list, nil
 }
 
-// mismatch is the error of a body that does not give what the function returns.
+// mismatch returns the error for a body whose result does not match the declared return type.
 func (b *Binder) mismatch(detail string, args ...any) error {
 	return pgerr.Newf(pgerr.InvalidFunctionDefinition, "return type mismatch in function declared to return %s", b.FormatType(b.Routine.Return)).WithDetail(detail, args...)
 }
 
-// returned checks that a query gives what the function returns, and converts it where an
-// assignment would.
+// returned checks a query's result against the function's return type, and applies assignment casts.
 func (b *Binder) returned(q *logical.Query) (*logical.Query, error) {
 	r := b.Routine
 	if r.Return == types.VoidType {
@@ -169,7 +168,7 @@ func (b *Binder) cast(q *logical.Query, want []types.Field) (*logical.Query, err
 	case q.Command == logical.Select && !q.Distinct && q.On == nil && q.OrderBy == nil && q.SetOp == nil:
 	default:
 		var around *scope
-		if len(q.Outer) > 0 { // a body put in place
+		if len(q.Outer) > 0 { // an inlined body
 			around = &scope{q: b.home.of(q.Outer[0])}
 		}
 		outer := b.newQuery(around)
@@ -234,7 +233,7 @@ func (b *Binder) Check(r *Routine) error {
 	return nil
 }
 
-// inBody says that the place of an error is one in the body and not in the statement.
+// inBody marks an error's position as being in the function's body rather than in the statement.
 func inBody(err error, f *function.Func) error {
 	if e, ok := err.(*pgerr.Error); ok && e.Position > 0 {
 		e.InternalPosition, e.InternalQuery, e.Position = e.Position, f.Source, 0
@@ -277,7 +276,7 @@ func RoutineFor(c *function.Call) *Routine {
 	return r
 }
 
-// CallStatement binds CALL: the call, whose procedure runs, and the columns that it gives.
+// CallStatement binds CALL to the procedure's call, with its output columns.
 func (b *Binder) CallStatement(n *pg.CallStmt) (*expr.Call, error) {
 	b.needs.query = true
 	q := &query{out: &logical.Query{}, outer: map[expr.ColumnID]bool{}, clause: inCall}
@@ -297,7 +296,7 @@ func (b *Binder) CallStatement(n *pg.CallStmt) (*expr.Call, error) {
 	return c, nil
 }
 
-// procedures are those of a name as CALL sees them: OUT parameters are written too.
+// procedures returns the candidates as CALL sees them, with OUT parameters among the arguments.
 func procedures(list []*function.Func) []*function.Func {
 	out := make([]*function.Func, len(list))
 	for i, f := range list {
@@ -310,7 +309,7 @@ func procedures(list []*function.Func) []*function.Func {
 	return out
 }
 
-// inputs drops the arguments of OUT parameters, which nobody computes.
+// inputs drops the arguments for OUT parameters, which are not evaluated.
 func inputs(f *function.Func, args []expr.Expr) []expr.Expr {
 	var out []expr.Expr
 	for i, a := range args {

@@ -105,12 +105,12 @@ func (b *Binder) StoreRule(rel *desc.Relation, rule *desc.Rule, n *pg.RuleStmt) 
 	return nil
 }
 
-// named tells whether columns are among those that a query takes from around it.
+// named reports whether any of cols is among a query's outer references.
 func named(outer []expr.ColumnID, cols []logical.Col) bool {
 	return slices.ContainsFunc(cols, func(c logical.Col) bool { return slices.Contains(outer, c.ID) })
 }
 
-// reading is the part of a statement that reads rows: itself, or what INSERT takes them from.
+// reading returns the part of a statement that reads rows: the source of INSERT, or else the statement itself.
 func reading(q *logical.Query) *logical.Query {
 	if q.Command == logical.Insert && q.Change.Source != nil {
 		return q.Change.Source
@@ -156,7 +156,7 @@ func (b *Binder) ruleReturning(rel *desc.Relation, rule *desc.Rule, conditional 
 	return nil
 }
 
-// RuleText gives the condition, or nil, and the statements of a rule as they are to be shown; NOTIFY is nil among them.
+// RuleText returns the condition, or nil, and the statements of a rule as they are to be shown; NOTIFY is nil among them.
 func (b *Binder) RuleText(rel *desc.Relation, rule *desc.Rule) (expr.Expr, []*logical.Query, *deparse.RuleRows, error) {
 	b.stored, b.rule, b.asIs, b.outline, b.acts = true, true, true, true, true
 	s, rows, err := b.ruleRows(rel)

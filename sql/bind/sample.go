@@ -81,7 +81,7 @@ func (b *Binder) sampleMethod(n *pg.RangeTableSample) (*logical.Sample, error) {
 	if oid, ok := token.Call.Read(name); ok && b.stored {
 		f = b.Functions.Func(oid)
 	} else {
-		f, _ = b.LookupExactFunction(parts, []*types.Type{types.Internal}) // nobody needs the right to call it
+		f, _ = b.LookupExactFunction(parts, []*types.Type{types.Internal}) // it needs no EXECUTE privilege
 	}
 	switch {
 	case f == nil:

@@ -10,18 +10,17 @@ import (
 	"datapunk/types"
 )
 
-// scope is where a column name is looked up: the FROM items of one query, then
-// those of the queries around it.
+// scope is the namespace for column references: the FROM items of one query, and then those of the enclosing queries.
 type scope struct {
 	parent *scope
 	q      *query
 	items  []*source
 	ctes   []*logical.CTE
-	hidden []string        // names behind the alias of a join
+	hidden []string        // names that a join's alias hides
 	later  map[string]bool // WITH queries of this list that are not in ctes yet
 	// hidden is a WITH RECURSIVE item that may not be mentioned here.
 	noOuter bool
-	// columnless: no column may be named, of whatever table (in DEFAULT).
+	// columnless is set where no column reference is allowed, as in DEFAULT.
 	columnless bool
 }
 
@@ -37,7 +36,7 @@ type source struct {
 	joined  bool                        // it is an operand of a JOIN
 	lateral bool                        // reachable only from LATERAL items
 	maybe   bool                        // an outer join may give no row of it
-	reach   bool                        // false: there, but not reachable from here (for the error)
+	reach   bool                        // false if it exists but cannot be referenced from here; kept for the error message
 	barred  bool                        // not reachable though LATERAL is written
 	outer   bool                        // barred by a RIGHT or FULL join
 	exprs   map[expr.ColumnID]expr.Expr // merged columns of USING
@@ -94,7 +93,7 @@ func (s *scope) hasElsewhere(item *source, name string) bool {
 	})
 }
 
-// reads tells whether the query's own FROM has a column of some name.
+// reads reports whether the query's own FROM has a column of some name.
 func (s *scope) reads(name string) bool {
 	for level := s; level != nil && level.q == s.q; level = level.parent {
 		if slices.ContainsFunc(level.items, func(item *source) bool { return item.has(name) }) {
@@ -104,7 +103,7 @@ func (s *scope) reads(name string) bool {
 	return false
 }
 
-// has tells whether a name alone may mean a column of the item.
+// has reports whether an unqualified name matches a column of the item.
 func (item *source) has(name string) bool {
 	return item.visible && slices.ContainsFunc(item.cols, func(c logical.Col) bool { return c.Name == name && (!c.Hidden || c.Number < 0) })
 }
@@ -210,7 +209,7 @@ func (ct *columnTable) relation(s *scope, schema types.OID, table string, locati
 	return nil, nil, nil
 }
 
-// entryError is the error for a table that is there and cannot be seen.
+// entryError returns the error for a table that is in FROM, but cannot be referenced from here.
 func (ct *columnTable) entryError(code pgerr.Code, table string, location int32) error {
 	return ct.Errorf(location, code, "invalid reference to FROM-clause entry for table \"%s\"", table).
 		WithHint("There is an entry for table \"%s\", but it cannot be referenced from this part of the query.", table)

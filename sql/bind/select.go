@@ -40,7 +40,7 @@ func (b *Binder) selectStmt(n *pg.SelectStmt, parent *scope) (*logical.Query, er
 	return q.out, b.rewriteGroups(q)
 }
 
-// finish copies what was learned while binding to the result.
+// finish copies the properties found during binding to the result.
 func (b *Binder) finish(q *query) {
 	q.out.SetReturning = len(q.sets) > 0
 	q.out.Aggregates = q.aggregates
@@ -48,7 +48,7 @@ func (b *Binder) finish(q *query) {
 	if q.out.Change == nil {
 		q.out.CacheEffects()
 	}
-	if v := q.through; v != nil && v.need != nil { // who owns the views needs what the user does
+	if v := q.through; v != nil && v.need != nil { // the views' owners need the same privileges as the user
 		for _, l := range v.levels {
 			l.need.Privilege = v.need.Privilege
 		}
@@ -238,8 +238,8 @@ func (b *Binder) valuesOrder(s *scope, n *pg.SelectStmt) error {
 	return nil
 }
 
-// valuesLists binds rows of values and brings each column to its common type;
-// with coerce, which gets each row before the next is read, its caller does that, and DEFAULT may stand for a value.
+// valuesLists binds the rows of VALUES, and coerces each column to its common type. If coerce is given, it does the coercion
+// instead, for each row before the next is bound, and DEFAULT is allowed as a value.
 func (b *Binder) valuesLists(s *scope, lists []*pg.Node, targets []expr.Typing, coerce func(row []expr.Expr, items []*pg.Node) error) ([][]expr.Expr, []expr.Typing, error) {
 	var rows [][]expr.Expr
 	for _, l := range lists {

@@ -25,7 +25,7 @@ func (b *Binder) setOperation(s *scope, n *pg.SelectStmt) error {
 	if len(n.LockingClause) > 0 {
 		return pgerr.New(pgerr.FeatureNotSupported, "FOR UPDATE is not allowed with UNION/INTERSECT/EXCEPT")
 	}
-	// The sides see the WITH queries and what is around, not each other.
+	// The operands see the WITH queries and the enclosing scopes, but not each other.
 	around := &scope{parent: s.parent, q: q, ctes: s.ctes}
 	left, err := b.side(around, n.Larg)
 	if err != nil {
@@ -105,8 +105,8 @@ func (b *Binder) side(s *scope, n *pg.SelectStmt) (*logical.Query, error) {
 	return b.selectStmt(n, s)
 }
 
-// coerceOutput gives a query's columns the types of want: in place where nothing
-// in the query depends on the output expression, else in a query around it.
+// coerceOutput coerces a query's columns to the types of want. It does so in place if nothing else in the query depends on the
+// output expression, and otherwise wraps the query.
 func (b *Binder) coerceOutput(q *query, in *logical.Query, want []logical.Target) (*logical.Query, error) {
 	targets := VisibleTargets(in)
 	same := true

@@ -172,7 +172,7 @@ func (b *Binder) outputRef(s *scope, node *pg.Node, c Clause, what string) (int,
 		name := ref.Fields[0].GetString_().Sval
 		search := true
 		if c == inGroup && s.reads(name) {
-			// In GROUP BY an input column goes before an output name. A column of a query around does not.
+			// In GROUP BY, an input column takes precedence over an output name. A column of an outer query does not.
 			if e, err := b.column(s, name, ref.Location); e != nil || err != nil {
 				if err != nil {
 					return 0, err
@@ -247,7 +247,7 @@ func (b *Binder) distinctAll(q *query, n *pg.SelectStmt) error {
 		}
 		q.out.Targets[i].Expr = e
 		at := int32(-1)
-		if len(n.TargetList) == 1 || len(n.TargetList) == len(VisibleTargets(q.out)) { // else a star stands for some
+		if len(n.TargetList) == 1 || len(n.TargetList) == len(VisibleTargets(q.out)) { // otherwise a * has been expanded
 			at = targetAt(n, min(i, len(n.TargetList)-1))
 		}
 		if err := b.groupable(e, at); err != nil {
@@ -334,7 +334,7 @@ func (b *Binder) distinct(s *scope, n *pg.SelectStmt) error {
 // unequal are the types without a default equality, whatever operator they call =.
 var unequal = []*types.Type{types.JSON, types.Jsonpath, types.XML, types.Point, types.Lseg, types.Path, types.Box, types.Polygon, types.Line, types.Circle}
 
-// madeOf tells whether a type is one of some, or has elements or fields that are.
+// madeOf reports whether a type is one of some, or has elements or fields that are.
 func madeOf(t *types.Type, some ...*types.Type) bool {
 	t = t.Undomained()
 	return slices.Contains(some, t) || t.IsArray() && madeOf(t.Elem, some...) ||

@@ -27,7 +27,7 @@ func (b *Binder) storedRule(cond expr.Expr, actions []*logical.Query, rows *depa
 	return text, list, b.existing(needs), err
 }
 
-// existing leaves out relations that are not there: a regclass may be any number.
+// existing removes dependencies on relations that do not exist, since a regclass constant may be any number.
 func (b *Binder) existing(needs []desc.Need) []desc.Need {
 	return slices.DeleteFunc(needs, func(n desc.Need) bool {
 		return n.On.Class == desc.ClassRelation && b.Catalog.Relation(n.On.OID) == nil

@@ -81,7 +81,7 @@ func (b *Binder) columnScope(schema types.OID, name string, columns []desc.Colum
 // thisTable is the number of tableoid in expressions of the table that is being defined. Only some may have it.
 const thisTable = -7
 
-// number is that of the column which an expression is, 0 for any other.
+// number returns the column number if e is a plain column, and otherwise 0.
 func (s *scope) number(e expr.Expr) int16 {
 	if c, ok := e.(*expr.Column); ok {
 		for _, k := range s.items[0].cols {

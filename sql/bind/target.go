@@ -13,7 +13,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// mostTargets bounds a select list. ORDER BY, GROUP BY and DISTINCT ON may add as many again; PostgreSQL counts theirs in.
+// mostTargets limits a select list. ORDER BY, GROUP BY and DISTINCT ON may add as many again, whereas PostgreSQL counts them
+// towards the limit.
 const mostTargets = 1664
 
 func errManyTargets() error {
@@ -47,7 +48,7 @@ func (b *Binder) targetList(s *scope, nodes []*pg.Node) ([]logical.Target, error
 	return out, nil
 }
 
-// expandable binds one item of a list in which t.* and (row).* stand for several.
+// expandable binds one item of a list in which t.* and (row).* expand to several.
 func (b *Binder) expandable(s *scope, node *pg.Node) ([]logical.Target, error) {
 	if c := node.GetColumnRef(); c != nil && c.Fields[len(c.Fields)-1].GetAStar() != nil {
 		return b.star(s, c)
@@ -89,7 +90,7 @@ func (ct *columnTable) origin(s *scope, t *logical.Target) {
 	}
 }
 
-// show notes what a column of a subquery is.
+// show records the table column from which a subquery's output comes.
 func (ct *columnTable) show(id expr.ColumnID, t logical.Target) {
 	if t.Table == 0 {
 		return
@@ -314,7 +315,7 @@ func (b *Binder) figureName(node *pg.Node) (string, int) {
 	return "", 0
 }
 
-// resolveTargets turns what is still of unknown type into text.
+// resolveTargets coerces the outputs that are still of type unknown to text.
 func (b *Binder) resolveTargets(q *query, keep bool) error {
 	if keep {
 		return nil

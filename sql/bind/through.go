@@ -15,9 +15,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// A view whose rows are those of one table can be written to (PostgreSQL manual, CREATE
-// VIEW, "Updatable Views"): the statement changes the table behind it, and what it says of
-// the view's columns means what they are made of.
+// A view whose rows are those of one table is automatically updatable (PostgreSQL manual, CREATE VIEW, "Updatable Views"). The
+// statement changes the base table, and references to the view's columns are replaced by their expressions.
 
 // through is a view that a statement writes to.
 type through struct {
@@ -35,20 +34,20 @@ type through struct {
 // level is a relation on the way from the view to its table, both included.
 type level struct {
 	rel     *desc.Relation
-	as      types.OID     // whose privileges on it count
-	numbers []int16       // of rel, by the view's columns: 0 for what is no column of it
+	as      types.OID     // the role whose privileges on it are checked
+	numbers []int16       // rel's column number for each view column, or 0 if it is not a column of rel
 	need    *logical.Need // of the first binding
 }
 
 // face is one binding of a view's columns and conditions over its table.
 type face struct {
 	table   *logical.TableRef
-	view    *logical.SubqueryRef // what gives the rows, where the table is a view with INSTEAD OF triggers, or with rules
+	view    *logical.SubqueryRef // the source of the rows, if the base relation is a view with INSTEAD OF triggers or rules
 	columns []expr.Expr
 	where   []logical.CheckExpr // of the innermost view first
 }
 
-// writeThrough prepares a change of the table behind a view.
+// writeThrough prepares a change to a view's base table.
 func (b *Binder) writeThrough(q *query, view *desc.Relation, verb string, privilege desc.Privilege) (*through, error) {
 	v := &through{view: view, verb: verb, need: b.need(view, privilege)}
 	q.need = v.need
@@ -101,7 +100,7 @@ func (b *Binder) face(q *query, v *through, verb string) (*face, error) {
 	if err != nil {
 		return nil, err
 	}
-	if v.old != nil { // it was bound before, and needs what it did then
+	if v.old != nil { // it was bound before, and its privilege checks are already recorded
 		b.needs.list = b.needs.list[:before]
 	}
 	f := &face{}
@@ -124,7 +123,7 @@ func (b *Binder) face(q *query, v *through, verb string) (*face, error) {
 	return f, nil
 }
 
-// behind descends from a view's query to its table, and gives the view's columns over it.
+// behind descends from a view's query to its base table, and returns the view's columns as expressions over that.
 func (b *Binder) behind(f *face, v *through, l level, query *logical.Query, verb string) ([]expr.Expr, error) {
 	if len(b.masksOf(l.rel)) > 0 {
 		return nil, maskedWrite(l.rel)
@@ -197,7 +196,7 @@ func (v *through) shareSystemColumns() {
 	}
 }
 
-// over puts expressions in the place of columns.
+// over substitutes values for the references to cols in e.
 func over(e expr.Expr, cols []logical.Col, values []expr.Expr) expr.Expr {
 	return expr.Rewrite(e, func(e expr.Expr) expr.Expr {
 		switch x := e.(type) {
@@ -293,7 +292,7 @@ func NotUpdatable(q *logical.Query, columns bool) string {
 	return "Views " + what + " are not automatically updatable."
 }
 
-// single tells a query that reads one table or view.
+// single reports whether a query reads exactly one table or view.
 func single(q *logical.Query) bool {
 	if len(q.From) != 1 {
 		return false
@@ -322,7 +321,7 @@ func hasWindow(e expr.Expr) bool {
 	return found
 }
 
-// isColumn tells an expression that is a column of the query's one item.
+// isColumn reports whether an expression is a column of the query's only FROM item.
 func isColumn(q *logical.Query, e expr.Expr) bool {
 	c, ok := e.(*expr.Column)
 	if !ok {
@@ -345,8 +344,8 @@ func unwritable(view *desc.Relation, verb, why string) error {
 		WithHint("To enable %s the view, provide an INSTEAD OF %s trigger or an unconditional ON %s DO INSTEAD rule.", doing[0], doing[1], doing[1])
 }
 
-// column finds the column of the table that a column of the view is, or gives 0. A view may show
-// a column twice; the shape then takes the name by which the statement writes it.
+// column returns the base table's column for a view's column, or 0. If the view has a column twice, the shape takes the name by
+// which the statement assigns it.
 func (v *through) column(name string) (int16, *desc.Column) {
 	i, _ := v.view.Column(name)
 	if i == 0 {
@@ -365,8 +364,8 @@ func (v *through) assignedTwice(number int16) error {
 	return assignedTwice(v.levels[len(v.levels)-1].rel.Columns[number-1].Name)
 }
 
-// fixedDefault is the error of a new row whose default would go to a column of the view that is no column of the table, or a
-// generated one.
+// fixedDefault returns an error if a new row would get a default for a view column that is not a base column, or is a generated
+// one.
 func (v *through) fixedDefault() error {
 	for i, n := range v.levels[len(v.levels)-1].numbers {
 		if c := &v.view.Columns[i]; n == 0 && c.Default != "" {
@@ -431,8 +430,8 @@ func (f *face) among(list []expr.Expr) []expr.Expr {
 	return list
 }
 
-// checks are the conditions that new rows must meet: those of views WITH CHECK OPTION,
-// and of the views behind a CASCADED one.
+// checks returns the conditions that new rows must satisfy: those of views WITH CHECK OPTION, and of all views under a CASCADED
+// one.
 func (v *through) checks() []logical.CheckExpr {
 	var list []logical.CheckExpr
 	cascaded := false
@@ -457,10 +456,10 @@ func option(r *desc.Relation, name string) string {
 	return ""
 }
 
-// invoked tells a view that reads in the name of who uses it.
+// invoked reports whether a view has security_invoker.
 func invoked(view *desc.Relation) bool { return set(view, "security_invoker") }
 
-// set tells whether a storage parameter is on.
+// set reports whether a storage parameter is on.
 func set(r *desc.Relation, name string) bool {
 	switch strings.ToLower(option(r, name)) {
 	case "true", "on", "yes", "1":
@@ -477,8 +476,9 @@ const (
 	changes = updates | inserts | deletes
 )
 
-// Updatable says by which statements a view can be written to (pg_relation_is_updatable), those that set one of some columns if
-// there are any given, and with triggers also by its own. other tells it of the relations behind views that are none.
+// Updatable returns the commands that can write to a view (pg_relation_is_updatable). If columns are given, a command must be
+// able to set one of them. The view's triggers count if triggers is set. other answers for the base relations that are not
+// views.
 func (b *Binder) Updatable(view *desc.Relation, columns []int16, triggers bool, other func(*desc.Relation) (int32, error)) (int32, error) {
 	events := int32(0)
 	for _, r := range view.Rules {
@@ -496,7 +496,7 @@ func (b *Binder) Updatable(view *desc.Relation, columns []int16, triggers bool, 
 		return events, nil
 	}
 	able := int32(deletes)
-	var behind []int16 // columns of the relation behind
+	var behind []int16 // the corresponding columns of the base relation
 	var cols []logical.Col
 	next := func(of int32, err error) (int32, error) { return events | able&of, err }
 	table, _ := query.From[0].(*logical.TableRef)

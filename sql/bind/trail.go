@@ -11,12 +11,12 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// SEARCH and CYCLE give a recursive query columns beside its own. Both terms become
-// subqueries of ones that compute these columns: the first term's rows begin a trail, each
-// row of the second goes on from the row of the last round that it was made of.
+// SEARCH and CYCLE add columns to a recursive query. Both terms become subqueries of queries that compute these columns. The
+// rows of the non-recursive term start a trail, and each row of the recursive term extends the trail of the row that it came
+// from.
 
-// trailColumn is one such column; own are the query's columns in a row, last the trail's
-// columns of the row before.
+// trailColumn is one such column. In its functions, own are the query's columns, and last are the trail's columns of the
+// previous row.
 type trailColumn struct {
 	name   string
 	typing expr.Typing
@@ -92,7 +92,7 @@ func rowBy(own []expr.Expr, by []int, before ...expr.Expr) expr.Expr {
 	return r
 }
 
-// path is the rows that lead to one, as an array; place is its own among the trail's.
+// path returns the trail column with the array of rows that lead to a row. place is its index in the trail.
 func (b *Binder) path(q *query, name string, by []int, place int) trailColumn {
 	rows := b.Catalog.Type(types.OIDRecordArray)
 	return trailColumn{name, expr.Of(rows),
@@ -104,7 +104,7 @@ func (b *Binder) path(q *query, name string, by []int, place int) trailColumn {
 		}}
 }
 
-// levels is the number of rows that lead to one, with its columns behind.
+// levels returns the trail column with a row's depth, followed by its search columns.
 func (b *Binder) levels(q *query, name string, by []int) trailColumn {
 	return trailColumn{name, expr.Of(types.Record),
 		func(own []expr.Expr) expr.Expr { return rowBy(own, by, expr.NewConst(types.Int8, int64(0))) },
@@ -157,7 +157,7 @@ func (b *Binder) cycle(q *query, c *pg.CTECycleClause, cte *logical.CTE, search 
 	return []trailColumn{mark, b.path(q, c.CyclePathColumn, by, place+1)}, nil
 }
 
-// follow puts the trail's columns beside those of both terms.
+// follow appends the trail's columns to both terms.
 func (b *Binder) follow(q *query, cte *logical.CTE, trail []trailColumn, right *logical.Query) error {
 	op := q.out.SetOp
 	if right.SetOp != nil {

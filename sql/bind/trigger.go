@@ -109,7 +109,7 @@ func (b *Binder) isMigrating(rel *desc.Relation) bool {
 	})
 }
 
-// insteadOf tells a view whose triggers do what a statement of a kind asks for.
+// insteadOf reports whether a view has an INSTEAD OF trigger for a command.
 func (b *Binder) insteadOf(rel *desc.Relation, verb string) bool {
 	event := map[string]desc.Fires{"insert into": desc.OnInsert, "copy to": desc.OnInsert, "update": desc.OnUpdate, "delete from": desc.OnDelete}[verb]
 	return rel.Kind == desc.ViewKind && event != 0 && slices.ContainsFunc(rel.Triggers, func(oid types.OID) bool {

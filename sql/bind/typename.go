@@ -50,7 +50,7 @@ func (ns *namespace) TypeOrShell(n *pg.TypeName) (*types.Type, int32, error) {
 	mod := int32(-1)
 	switch {
 	case len(n.Typmods) == 0:
-	case ns.stored: // as it is, and not as it is written
+	case ns.stored: // the stored modifier is already in its internal form
 		mod = n.Typmods[0].GetAConst().GetIval().GetIval()
 	default:
 		if mod, err = ns.typmod(t, n.Typmods, n.Location); err != nil {
@@ -70,7 +70,7 @@ func (ns *namespace) TypeOrShell(n *pg.TypeName) (*types.Type, int32, error) {
 	return t, mod, nil
 }
 
-// typeOfColumn is relation.column%TYPE of a function's parameter or result, which keeps the type alone.
+// typeOfColumn resolves relation.column%TYPE in a function's parameter or result. Only the type is kept.
 func (ns *namespace) typeOfColumn(n *pg.TypeName) (*types.Type, error) {
 	parts := Names(n.Names)
 	name := strings.Join(parts, ".")
@@ -174,7 +174,7 @@ func (ns *namespace) typmod(t *types.Type, list []*pg.Node, location int32) (int
 	return mod, ns.At(err, location)
 }
 
-// QualifierSchema finds the schema that stands before a name, perhaps behind the database's.
+// QualifierSchema resolves the schema of a qualified name, which may be preceded by the database.
 func (ns *namespace) QualifierSchema(parts []string, location int32) (types.OID, error) {
 	if err := ns.here(parts, location); err != nil {
 		return 0, err

@@ -12,16 +12,16 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// given is what SET gives to a column.
+// given is a value that SET assigns to a column.
 type given struct {
 	value     expr.Expr
-	isDefault bool // DEFAULT, whose value is the column's business
+	isDefault bool // DEFAULT, whose value depends on the column
 }
 
-// setSources binds what stands on the right in SET.
+// setSources binds the right-hand sides of SET.
 func (b *Binder) setSources(s *scope, nodes []*pg.Node) ([]given, error) {
 	out := make([]given, len(nodes))
-	var several []expr.Expr // of SET (a, b) = (…), whose parts come one by one, each with the source's parse tree
+	var several []expr.Expr // for SET (a, b) = (…), whose targets arrive one by one, each with the source's parse tree
 	for i, node := range nodes {
 		r := node.GetResTarget()
 		m := r.Val.GetMultiAssignRef()
@@ -44,7 +44,7 @@ func (b *Binder) setSources(s *scope, nodes []*pg.Node) ([]given, error) {
 	return out, nil
 }
 
-// setClause binds SET of UPDATE, MERGE and ON CONFLICT DO UPDATE: first all that is given, then the columns that get it.
+// setClause binds SET in UPDATE, MERGE and ON CONFLICT DO UPDATE: first all values, and then the target columns.
 func (b *Binder) setClause(s *scope, nodes []*pg.Node, rel *desc.Relation) ([]logical.Assign, error) {
 	sources, err := b.setSources(s, nodes)
 	if err != nil {
@@ -132,7 +132,7 @@ func (b *Binder) setClause(s *scope, nodes []*pg.Node, rel *desc.Relation) ([]lo
 	return out, nil
 }
 
-// starred tells t.* in a list.
+// starred reports whether a list item is t.*.
 func starred(n *pg.Node) bool {
 	c := n.GetColumnRef()
 	return c != nil && c.Fields[len(c.Fields)-1].GetAStar() != nil

@@ -13,16 +13,16 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// Variables are those of a procedural language around a statement.
+// Variables resolves the variables of a procedural language that are in scope of a statement.
 type Variables interface {
-	// Variable is what a name says: a value over parameters, a Row for a record; nil if it is
-	// no variable's. If strict, a record without the field named is an error.
+	// Variable resolves a name to an expression over parameters, or to a Row for a record. It returns nil if the name is not a
+	// variable. If strict is set, a missing field of a record is an error.
 	Variable(parts []string, strict bool) (expr.Expr, error)
-	// First tells which one a name is that could be a variable or a column: 'v', 'c', or
-	// neither.
+	// First returns how a name that is both a variable and a column is resolved: 'v' as the variable, 'c' as the column, and
+	// otherwise as neither.
 	First() byte
-	// Part is what stands for an expression that needs an element of a variable, or its length, and not the whole of it;
-	// for others it is the expression itself.
+	// Part optimizes an expression that needs only an element or the length of a variable. It returns other expressions
+	// unchanged.
 	Part(e expr.Expr) expr.Expr
 }
 
@@ -81,7 +81,7 @@ func (b *Binder) named(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 	return e, nil
 }
 
-// partly asks the variables for parts alone.
+// partly applies Variables.Part to a bound expression.
 func (b *Binder) partly(e expr.Expr, err error) (expr.Expr, error) {
 	if err == nil && b.Variables != nil {
 		e = b.Variables.Part(e)
@@ -139,8 +139,7 @@ func (b *Binder) assigned(node *pg.Node, whole expr.Expr, path []*pg.Node, name 
 
 func row(t *types.Type) bool { return t == types.Record || t.Undomained().Kind == types.Composite }
 
-// byText tells whether a value can be written out and read as another type, as PL/pgSQL does
-// where there is no cast.
+// byText reports whether a value can be converted through its text, as PL/pgSQL does where there is no cast.
 func (b *Binder) byText(from, to *types.Type) bool {
 	return to.Kind != types.Pseudo && (from.Kind != types.Pseudo || from == types.Record || from == types.Unknown)
 }

@@ -108,7 +108,7 @@ func (b *Binder) cteColumns(cte *logical.CTE, n *pg.CommonTableExpr, targets []l
 	return nil
 }
 
-// definition is how a WITH query was written, and what it could see.
+// definition is the parse tree of a WITH query, with its scope.
 type definition struct {
 	node *pg.CommonTableExpr
 	at   scope
@@ -156,8 +156,8 @@ func isExpensive(e expr.Expr) bool {
 	return calls > few || logical.Observable(e)
 }
 
-// ownCopy binds a WITH query again for each reader but the first, if it is NOT MATERIALIZED, part of such a query, or cheap to repeat.
-// The planner knows things by the IDs of columns, and what holds for one reader need not hold for the next.
+// ownCopy binds a WITH query again for each reader but the first, if it is NOT MATERIALIZED, part of such a query, or cheap to
+// repeat. The planner derives facts by column ID, and those of one reader need not hold for another.
 func (b *Binder) ownCopy(c *logical.CTE) (*logical.CTE, error) {
 	d := b.definitions[c]
 	if d == nil || !b.Inline || !c.Inlined() || c.Materialized == 0 && b.copying == 0 && (b.KeepCTEs || !selectsColumns(c.Query, maxCopiedLevels)) {
@@ -253,7 +253,7 @@ func (b *Binder) recursive(s *scope, n *pg.CommonTableExpr) (*logical.CTE, error
 	if err := b.cteColumns(cte, n, q.out.Targets); err != nil {
 		return nil, err
 	}
-	trail, wrong := b.trail(q, n, cte, left) // said after what is wrong with the query itself
+	trail, wrong := b.trail(q, n, cte, left) // errors in the query itself are reported first
 	inner.ctes = append(inner.ctes[:len(inner.ctes):len(inner.ctes)], cte)
 	right, err := b.side(inner, sel.Rarg)
 	if err = cmp.Or(err, wrong); err != nil {
@@ -282,8 +282,8 @@ func (b *Binder) recursive(s *scope, n *pg.CommonTableExpr) (*logical.CTE, error
 	return cte, nil
 }
 
-// sameOverall checks that a column of a recursive query is overall what its first term
-// says, which the second was bound with.
+// sameOverall checks that a recursive query's column has the same overall type as in its non-recursive term, with which the
+// recursive term was bound.
 func (b *Binder) sameOverall(name string, column int, first, second expr.Expr, firstAt, secondAt int32) error {
 	pair := []expr.Expr{first, second}
 	t, err := b.commonType(pair, "UNION", []int32{-1, -1})
@@ -310,7 +310,7 @@ func (b *Binder) sameOverall(name string, column int, first, second expr.Expr, f
 	return nil
 }
 
-// targetAt is where a column of a SELECT stands.
+// targetAt returns the location of an output column of a SELECT.
 func targetAt(n *pg.SelectStmt, column int) int32 {
 	if column >= len(n.TargetList) {
 		return -1

@@ -14,8 +14,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// xmlOps are the forms of SQL/XML, what they ask for their arguments as errors have it, and the types that these have to be; the
-// last stands for all further ones, none for any type.
+// xmlOps describes each SQL/XML construct: its name in errors, and its argument types. The last type applies to all further
+// arguments, and an empty list accepts any type.
 var xmlOps = map[pg.XmlExprOp]struct {
 	op   expr.XMLOp
 	word string
@@ -30,7 +30,7 @@ var xmlOps = map[pg.XmlExprOp]struct {
 	pg.XmlExprOp_IS_DOCUMENT:   {expr.IsDocument, "IS DOCUMENT", []*types.Type{types.XML}},
 }
 
-// xmlExpr binds XMLELEMENT(…) and its kin.
+// xmlExpr binds a SQL/XML construct, such as XMLELEMENT.
 func (b *Binder) xmlExpr(s *scope, n *pg.XmlExpr) (expr.Expr, error) {
 	form, ok := xmlOps[n.Op]
 	if !ok {
@@ -121,7 +121,7 @@ func (b *Binder) xmlSerialize(s *scope, n *pg.XmlSerialize) (expr.Expr, error) {
 	return b.Coerce(x, t, mod, types.Implicit, -1)
 }
 
-// xmlTable binds XMLTABLE. What is in it may look at the items before it, whether or not LATERAL is written.
+// xmlTable binds XMLTABLE. It is implicitly lateral.
 func (b *Binder) xmlTable(s *scope, n *pg.RangeTableFunc) (logical.FromItem, error) {
 	const word = "XMLTABLE"
 	x := &expr.XMLTable{Typing: expr.Of(types.Record)}
@@ -182,7 +182,7 @@ func (b *Binder) tableFunctionRef(s *scope, x expr.Expr, cols []logical.Col, ali
 	ref.Calls = []logical.FunctionCall{{Expr: x, Columns: len(cols)}}
 	if alias != nil {
 		called = alias.Aliasname
-		if !b.stored || !token.IsUnnamed(called) { // else it was given none
+		if !b.stored || !token.IsUnnamed(called) { // otherwise it had no alias
 			ref.Alias, ref.Aliased = called, true
 		}
 		aliases := Names(alias.Colnames)
@@ -203,7 +203,7 @@ func (b *Binder) tableFunctionRef(s *scope, x expr.Expr, cols []logical.Col, ali
 	return ref, nil
 }
 
-// xmlColumn binds one column of XMLTABLE, behind others.
+// xmlColumn binds one column of XMLTABLE. before has the preceding ones.
 func (b *Binder) xmlColumn(n *pg.RangeTableFuncCol, before []expr.XMLColumn, value func(*pg.Node, *types.Type, int32) (expr.Expr, error)) (c expr.XMLColumn, err error) {
 	c = expr.XMLColumn{Name: n.Colname, NotNull: n.IsNotNull, Ordinality: n.ForOrdinality, Type: types.Int4, Mod: -1}
 	if c.Ordinality {
