@@ -13,7 +13,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// object finds what a statement names.
+// object resolves the object that a statement names.
 func (b *Binder) object(kind pg.ObjectType, n *pg.Node) (id desc.ID, err error) {
 	list := n.GetList().GetItems()
 	parts, name := bind.Names(list), n.GetString_().GetSval()
@@ -147,7 +147,7 @@ func (b *Binder) relationNamed(parts []string) (*desc.Relation, error) {
 	return b.Named(rangeVar(parts))
 }
 
-// subobjectNamed finds what belongs to a relation, whose name is before its own.
+// subobjectNamed resolves an object that belongs to a relation, and whose name is qualified by the relation's.
 func (b *Binder) subobjectNamed(kind pg.ObjectType, parts []string) (id desc.ID, err error) {
 	column := kind == pg.ObjectType_OBJECT_COLUMN || kind == pg.ObjectType_OBJECT_DEFAULT
 	last := len(parts) - 1
@@ -205,7 +205,7 @@ func (b *Binder) subobjectNamed(kind pg.ObjectType, parts []string) (id desc.ID,
 	return desc.ID{Class: desc.ClassRewrite, OID: r.Rules[i].OID}, nil
 }
 
-// builtinKinds are the kinds of object of which the system has its own, and most of which users cannot make.
+// builtinKinds has the classes of the object kinds with built-in instances. Users cannot create most of them.
 var builtinKinds = map[pg.ObjectType]types.OID{
 	pg.ObjectType_OBJECT_LANGUAGE: desc.ClassLanguage, pg.ObjectType_OBJECT_TABLESPACE: desc.ClassTablespace,
 	pg.ObjectType_OBJECT_ACCESS_METHOD: desc.ClassAccessMethod, pg.ObjectType_OBJECT_CONVERSION: desc.ClassConversion,

@@ -168,7 +168,7 @@ func invalidFunction(message string, args ...any) *pgerr.Error {
 	return pgerr.Newf(pgerr.InvalidFunctionDefinition, message, args...)
 }
 
-// complete checks which options are there.
+// complete checks that the required options are present.
 func (a *aggregate) complete() error {
 	for _, name := range []string{"stype", "sfunc"} {
 		if a.o[name] == nil {
@@ -188,7 +188,7 @@ func (a *aggregate) complete() error {
 	return nil
 }
 
-// arguments parses the types of the rows, which stand before the options or among them.
+// arguments parses the argument types, which precede the options or, in the old syntax, are among them.
 func (a *aggregate) arguments(n *pg.DefineStmt) error {
 	if n.Oldstyle {
 		base := a.o["basetype"]
@@ -300,7 +300,7 @@ func (a *aggregate) states(moving *desc.Transition) error {
 	return nil
 }
 
-// functions finds the functions that the aggregate is made of, and the type of its result.
+// functions resolves the aggregate's support functions and its result type.
 func (a *aggregate) functions(moving *desc.Transition) error {
 	if err := a.transition(&a.def.Transition, a.state, "sfunc"); err != nil {
 		return err
@@ -355,7 +355,7 @@ func (a *aggregate) functions(moving *desc.Transition) error {
 	return err
 }
 
-// rowArguments are what a transition function gets: the state and the aggregated arguments.
+// rowArguments returns the argument types of a transition function: the state and the aggregated arguments.
 func (a *aggregate) rowArguments(state *types.Type) []*types.Type {
 	args := a.args
 	if a.def.Kind != 0 {
@@ -400,7 +400,7 @@ func (a *aggregate) final(t *desc.Transition, state *types.Type, option string) 
 	return result, nil
 }
 
-// partial finds the functions by which states are joined and sent.
+// partial resolves the combine, serialization and deserialization functions.
 func (a *aggregate) partial() error {
 	for _, p := range []struct {
 		option, what string

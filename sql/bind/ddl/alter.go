@@ -143,8 +143,8 @@ func orderActions(nodes []*pg.Node, read []string) []*pg.AlterTableCmd {
 
 const retypingPass = 1
 
-// actionPass orders the actions as PostgreSQL does: what drops first, then types, new
-// columns, their attributes, constraints, and the rest.
+// actionPass returns the pass in which PostgreSQL runs an action: drops first, then type changes, new columns, their
+// attributes, constraints, and the rest.
 func actionPass(c *pg.AlterTableCmd) int {
 	switch c.Subtype {
 	case pg.AlterTableType_AT_DropColumn, pg.AlterTableType_AT_DropConstraint, pg.AlterTableType_AT_DropNotNull,

@@ -101,7 +101,7 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		if err != nil {
 			return nil, err
 		}
-		x.Position = 0 // as late says
+		x.Position = 0 // see late
 		if k.IsNoInherit && t.rel.Partition != nil {
 			return nil, pgerr.Newf(pgerr.InvalidTableDefinition, "cannot add NO INHERIT constraint to partitioned table \"%s\"", t.rel.Name)
 		}
@@ -350,7 +350,7 @@ func (b *Binder) compression(t *types.Type, name string) (byte, error) {
 	return letter, nil
 }
 
-// parameterNames are those that RESET names.
+// parameterNames returns the names in RESET.
 func parameterNames(c *pg.AlterTableCmd) []string {
 	var out []string
 	for _, d := range c.Def.GetList().Items {

@@ -89,7 +89,7 @@ func (t *alteration) identity(c *pg.AlterTableCmd, n int16, col *desc.Column) ([
 	return one(a), nil
 }
 
-// sequence is that of an identity column as the actions so far leave it, nil if it has none.
+// sequence returns an identity column's sequence parameters after the actions so far, or nil.
 func (t *alteration) sequence(n int16, col *desc.Column) *desc.SequenceDef {
 	if def := t.numbering[n]; def != nil {
 		return def

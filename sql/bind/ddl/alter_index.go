@@ -36,7 +36,7 @@ func (t *alteration) indexStatistics(c *pg.AlterTableCmd) ([]logical.Action, err
 	return one(&logical.SetColumnOption{Column: int16(n), Statistics: statisticsTarget(c)}), nil
 }
 
-// indexOf finds an index of a table by its name alone.
+// indexOf finds an index of a table by its unqualified name.
 func (b *Binder) indexOf(rel *desc.Relation, name string) (*desc.Relation, error) {
 	x := b.Catalog.RelationNamed(rel.Schema, name)
 	switch {
@@ -50,7 +50,7 @@ func (b *Binder) indexOf(rel *desc.Relation, name string) (*desc.Relation, error
 	return x, nil
 }
 
-// Clusterable finds an index by which a table's rows can be put in order.
+// Clusterable finds an index on which a table can be clustered.
 func (b *Binder) Clusterable(rel *desc.Relation, name string) (types.OID, error) {
 	x, err := b.indexOf(rel, name)
 	switch {

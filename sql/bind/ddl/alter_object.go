@@ -13,7 +13,7 @@ func (b *Binder) rename(n *pg.RenameStmt) (logical.Utility, error) {
 	r := &logical.Rename{New: n.Newname, Only: n.Relation != nil && !n.Relation.Inh}
 	if word := alterWords[n.RenameType]; word != "" {
 		node := n.Object
-		if node == nil { // of what lies in no schema
+		if node == nil { // an object without a schema
 			node = pg.MakeStrNode(n.Subname)
 		}
 		var err error

@@ -10,8 +10,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// allowedRelKinds are the actions of ALTER TABLE and related statements that some kinds of relation do not
-// allow: what PostgreSQL calls them, and the relkinds that do.
+// allowedRelKinds has, for each ALTER action that only some kinds of relation allow, its name in PostgreSQL's errors and those
+// relkinds.
 var allowedRelKinds = map[pg.AlterTableType]struct{ name, kinds string }{
 	pg.AlterTableType_AT_AddColumn:                 {"ADD COLUMN", "rcf"},
 	pg.AlterTableType_AT_ColumnDefault:             {"ALTER COLUMN ... SET DEFAULT", "rvf"},

@@ -14,11 +14,12 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// A user's functions for a base type's text are LANGUAGE internal, since no other language takes cstrings. So its
-// values are those of the built-in type to which these functions belong. An extension may have a form of its own for them.
+// The I/O functions of a user-defined base type must be in LANGUAGE internal, since no other language accepts cstring. So the
+// type has the representation of the built-in type to which those functions belong. An extension may instead provide a
+// types.Form.
 
-// createBaseType binds CREATE TYPE with a list of attributes, or with none: that makes a shell, so that
-// functions can name the type before it is there.
+// createBaseType binds CREATE TYPE with a list of attributes. Without one it creates a shell type, which functions can
+// reference before the type is defined.
 func (b *Binder) createBaseType(n *pg.DefineStmt) (logical.Utility, error) {
 	c := &logical.CreateType{}
 	parts := bind.Names(n.Defnames)
@@ -284,7 +285,7 @@ func (b *Binder) newTypeFunction(u *logical.AlterBaseType, t *types.Type, option
 	return nil
 }
 
-// typeOfFunction finds the built-in type one of whose functions does what another one does.
+// typeOfFunction returns the built-in type whose I/O function, selected by own, has the same implementation as fn.
 func (b *Binder) typeOfFunction(fn *function.Func, own func(*types.Type) types.OID) *types.Type {
 	for _, t := range types.Builtins() {
 		if t.Kind == types.Base && t.Elem == nil {

@@ -74,7 +74,7 @@ func (b *Binder) createCast(n *pg.CreateCastStmt) (logical.Utility, error) {
 	return c, nil
 }
 
-// fixedWidth recognizes the layouts whose bits can be taken for another's.
+// fixedWidth reports whether a layout's bits can be reinterpreted as another's.
 func fixedWidth(p types.Phys) bool { return p >= types.Int16 && p <= types.Float64 }
 
 func invalidObject(message string, args ...any) *pgerr.Error {

@@ -69,7 +69,7 @@ func (b *Binder) checkColumnClauses(t *logical.CreateTable, i int, constraints [
 		}
 	}
 	if slices.ContainsFunc(t.Serial, func(s logical.Serial) bool { return s.Column == i && !s.Identity }) {
-		for _, kind := range []pg.ConstrType{pg.ConstrType_CONSTR_DEFAULT, pg.ConstrType_CONSTR_NOTNULL} { // what serial stands for
+		for _, kind := range []pg.ConstrType{pg.ConstrType_CONSTR_DEFAULT, pg.ConstrType_CONSTR_NOTNULL} { // the clauses that serial implies
 			if err := check(&pg.Constraint{Contype: kind, Location: -1}); err != nil {
 				return err
 			}
@@ -103,7 +103,7 @@ func (b *Binder) checkInheritedGeneration(c *desc.Column, constraints []*pg.Node
 		}
 	}
 	generated, hasDefault := has(pg.ConstrType_CONSTR_GENERATED), has(pg.ConstrType_CONSTR_DEFAULT)
-	switch { // what no level allows
+	switch { // errors at every compatibility level
 	case c.Generated && !partition && hasDefault:
 		return errOverridesGeneration(c, "default")
 	case c.Generated && !partition && has(pg.ConstrType_CONSTR_IDENTITY):

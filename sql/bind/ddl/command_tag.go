@@ -80,7 +80,7 @@ func ofDatabase(kind pg.ObjectType, tag string) string {
 	return tag
 }
 
-// created is the word for what a statement makes.
+// created returns the kind of object that a statement creates, as in its command tag.
 func created(node *pg.Node) string {
 	switch n := node.Node.(type) {
 	case *pg.Node_CreateStmt:

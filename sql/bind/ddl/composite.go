@@ -32,7 +32,7 @@ func (b *Binder) createComposite(n *pg.CompositeTypeStmt) (logical.Utility, erro
 	return c, nil
 }
 
-// attribute adds an attribute of a composite type, which has a type and a collation alone.
+// attribute adds an attribute to a composite type. It has only a type and a collation.
 func (t *alteration) attribute(d *pg.ColumnDef) error {
 	c, serial, err := t.b.columnDef(d, len(t.columns))
 	if err != nil {

@@ -25,7 +25,7 @@ func (b *Binder) CreateAs(n *pg.CreateTableAsStmt) (*logical.CreateTable, error)
 		}
 	}
 	temp := into.Rel.Relpersistence == "t" || b.inTemp(into.Rel)
-	if view && temp { // its query runs as that of others
+	if view && temp { // other sessions would run its query
 		return nil, pgerr.New(pgerr.InsufficientPrivilege, "cannot create temporary table within security-restricted operation")
 	}
 	schema, err := b.targetSchema(into.Rel, temp)
@@ -51,7 +51,7 @@ func (b *Binder) CreateAs(n *pg.CreateTableAsStmt) (*logical.CreateTable, error)
 	case pg.OnCommitAction_ONCOMMIT_DROP:
 		t.OnCommit = 'D'
 	}
-	if !temp && b.Catalog.RelationNamed(schema, t.Name) != nil { // which is said before anything of the columns
+	if !temp && b.Catalog.RelationNamed(schema, t.Name) != nil { // reported before any error in the columns
 		return t, nil
 	}
 	if into.OnCommit > pg.OnCommitAction_ONCOMMIT_NOOP && !temp {

@@ -16,8 +16,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// Sequences binds as much of CREATE TABLE as says which sequences its columns get. They are
-// made first, since expressions of the table may name them.
+// Sequences binds enough of CREATE TABLE to determine its columns' sequences. They are created first, since the table's
+// expressions may reference them.
 func (b *Binder) Sequences(n *pg.CreateStmt) (*logical.CreateTable, error) {
 	t, defs, _, err := b.tableColumns(n)
 	if err != nil {
@@ -190,7 +190,7 @@ func (b *Binder) localColumns(n *pg.CreateStmt) (map[*pg.ColumnDef]localColumn, 
 	return own, nil
 }
 
-// tableConstraints binds what a new table has besides its columns.
+// tableConstraints binds the parts of a new table other than its columns.
 func (b *Binder) tableConstraints(t *logical.CreateTable, n *pg.CreateStmt, defs []*pg.ColumnDef, inherited int) (logical.Utility, error) {
 	if !t.IfNotExists && b.Catalog.RelationNamed(t.Schema, t.Name) != nil {
 		return nil, pgerr.Newf(pgerr.DuplicateTable, "relation \"%s\" already exists", t.Name)
@@ -208,7 +208,7 @@ func (b *Binder) tableConstraints(t *logical.CreateTable, n *pg.CreateStmt, defs
 			k := n.GetConstraint().Contype
 			return i < inherited && (k == pg.ConstrType_CONSTR_DEFAULT || k == pg.ConstrType_CONSTR_IDENTITY || k == pg.ConstrType_CONSTR_GENERATED)
 		}) {
-			t.Columns[i].Default = "" // the table's own goes before
+			t.Columns[i].Default = "" // the table's own default takes precedence
 		}
 		if err := b.checkColumnClauses(t, i, d.Constraints); err != nil {
 			return nil, err

@@ -98,7 +98,7 @@ func otherEncoding(encoding, template string) error {
 		WithHint("Use the same encoding as in the template database, or use template0 as template.")
 }
 
-// databaseOption is one of what CREATE and ALTER DATABASE share.
+// databaseOption parses an option that CREATE DATABASE and ALTER DATABASE share.
 func databaseOption(d *pg.DefElem) (func(*desc.Database), error) {
 	text := optionText(d.Arg)
 	on := d.Arg.GetBoolean().GetBoolval() || text == "true" && d.Arg.GetBoolean() == nil

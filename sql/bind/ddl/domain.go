@@ -45,7 +45,7 @@ func (b *Binder) createDomain(n *pg.CreateDomainStmt) (logical.Utility, error) {
 			return nil, pgerr.Newf(pgerr.DatatypeMismatch, "collations are not supported by type %s", b.FormatType(base))
 		}
 	}
-	if d := system.Domain(b.Catalog, base.OID); d != nil { // as it is now
+	if d := system.Domain(b.Catalog, base.OID); d != nil { // copy its current definition
 		def.Default, def.DefaultText = d.Default, d.DefaultText
 	}
 	value, null, notNull := false, false, false

@@ -173,6 +173,7 @@ func article(word string) string {
 	return "a"
 }
 
-// userDefined names what IF EXISTS misses when it finds the built-in schema or one of its objects. Those are skipped, since a dump
-// with --clean --if-exists drops the objects of a user's schema datapunk before it creates that schema.
+// userDefined describes the object that IF EXISTS reports as missing when it finds the built-in schema or one of its objects.
+// Those are skipped, since a dump with --clean --if-exists drops the objects of a user's schema datapunk before it creates that
+// schema.
 func userDefined(kind, name string) string { return "user-defined " + kind + " \"" + name + "\"" }

@@ -18,7 +18,7 @@ func (b *Binder) createExtension(n *pg.CreateExtensionStmt) (logical.Utility, er
 	if err := checkPathComponent("extension", x.Name); err != nil {
 		return nil, err
 	}
-	if b.checkInstalled(x.Name) == nil { // whatever else is said
+	if b.checkInstalled(x.Name) == nil { // regardless of the other options
 		return x, nil
 	}
 	seen := map[string]bool{}

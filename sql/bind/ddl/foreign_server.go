@@ -186,7 +186,7 @@ func (b *Binder) mapUser(do string, user *pg.RoleSpec, server string, options []
 // ImportTag is the command tag of IMPORT FOREIGN SCHEMA.
 const ImportTag = "IMPORT FOREIGN SCHEMA"
 
-// ImportSchema checks IMPORT FOREIGN SCHEMA and returns what to ask of which wrapper.
+// ImportSchema checks IMPORT FOREIGN SCHEMA, and returns the wrapper and the request for it.
 func (b *Binder) ImportSchema(n *pg.ImportForeignSchemaStmt) (_ fdw.Importer, r fdw.ImportRequest, err error) {
 	id, err := b.plainNamed(desc.ClassForeignServer, n.ServerName)
 	if err == nil {

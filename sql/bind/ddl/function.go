@@ -147,7 +147,7 @@ func (b *Binder) parameters(f *desc.Function, list []*pg.Node) (results []*types
 	return results, nil
 }
 
-// result finds what a function returns, from RETURNS and its OUT parameters.
+// result determines a function's return type from RETURNS and its OUT parameters.
 func (b *Binder) result(c *logical.CreateFunction, n *pg.TypeName, out []*types.Type) error {
 	f := &c.Function
 	want := types.VoidType
@@ -224,7 +224,7 @@ func (b *Binder) checkPolymorphicResult(f *desc.Function) error {
 			family = []*types.Type{types.AnyCompatible, types.AnyCompatibleArray, types.AnyCompatibleNonArray, types.AnyCompatibleRange, types.AnyCompatibleMultirange}
 		}
 		ranges := []*types.Type{types.AnyRange, types.AnyMultirange, types.AnyCompatibleRange, types.AnyCompatibleMultirange}
-		if slices.Contains(ranges, t) { // only a range tells its own type
+		if slices.Contains(ranges, t) { // only a range argument determines a range type
 			family = slices.DeleteFunc(slices.Clone(family), func(t *types.Type) bool { return !slices.Contains(ranges, t) })
 		}
 		if !slices.ContainsFunc(args, func(a *types.Type) bool { return slices.Contains(family, a) }) {
@@ -243,7 +243,7 @@ func (b *Binder) checkPolymorphicResult(f *desc.Function) error {
 	return nil
 }
 
-// checkLanguageLimits checks what a language does not take.
+// checkLanguageLimits refuses what the function's language does not support.
 func (b *Binder) checkLanguageLimits(f *desc.Function) error {
 	if f.Language == routine.PLpgSQL || f.Language >= desc.FirstUser {
 		name := "PL/pgSQL"
@@ -339,7 +339,7 @@ func (o *functionOptions) set(d *pg.DefElem) error {
 	return nil
 }
 
-// configure parses SET name = value, or what ALTER FUNCTION … RESET takes away.
+// configure parses a function's SET or RESET clause.
 func (o *functionOptions) configure(n *pg.VariableSetStmt) error {
 	c := &logical.Configure{}
 	if _, err := o.b.configure(c, n); err != nil {
@@ -355,7 +355,7 @@ func (o *functionOptions) configure(n *pg.VariableSetStmt) error {
 		}
 	}
 	o.f.Config = slices.DeleteFunc(slices.Clone(o.f.Config), func(s string) bool { return strings.HasPrefix(s, c.Name+"=") })
-	if c.Current { // what that is, the executor finds out
+	if c.Current { // the executor fills in the current value
 		o.f.Config = append(o.f.Config, c.Name)
 	} else if !c.Reset {
 		o.f.Config = append(o.f.Config, c.Name+"="+c.Value)
@@ -395,8 +395,8 @@ func LibraryName(file string) error {
 	return nil
 }
 
-// symbol finds the kernel of a function in LANGUAGE C: AS names its library, and what it is called there if that is not
-// the function's own name.
+// symbol finds the kernel of a LANGUAGE C function. AS names the library, and the symbol if that differs from the function's
+// name.
 func (o *functionOptions) symbol() error {
 	if o.f.Source = o.f.Name; len(o.as) > 1 {
 		o.f.Source = o.as[1]
@@ -507,7 +507,7 @@ func (b *Binder) routineNamed(n *pg.ObjectWithArgs, kind pg.ObjectType) (*functi
 	return fn, nil
 }
 
-// routineKinds are what the words stand for; ROUTINE is anything.
+// routineKinds has the kinds of function that each keyword matches. ROUTINE matches all.
 var routineKinds = map[pg.ObjectType][]function.Kind{pg.ObjectType_OBJECT_FUNCTION: {function.Scalar, function.Window, function.Aggregate},
 	pg.ObjectType_OBJECT_PROCEDURE: {function.Procedure}, pg.ObjectType_OBJECT_AGGREGATE: {function.Aggregate}}
 

@@ -38,7 +38,7 @@ type privilegeClass struct {
 }
 
 var grantable = map[pg.ObjectType]privilegeClass{
-	pg.ObjectType_OBJECT_TABLE:    {'r', "table", desc.ClassicTablePrivileges | desc.Maintain | desc.Usage}, // a sequence may stand there
+	pg.ObjectType_OBJECT_TABLE:    {'r', "table", desc.ClassicTablePrivileges | desc.Maintain | desc.Usage}, // TABLE may also name a sequence
 	pg.ObjectType_OBJECT_SEQUENCE: {'s', "sequence", desc.Select | desc.Update | desc.Usage},
 	pg.ObjectType_OBJECT_SCHEMA:   {'n', "schema", desc.Usage | desc.Create},
 	pg.ObjectType_OBJECT_DATABASE: {'d', "database", desc.Create | desc.Temporary | desc.Connect},
@@ -298,8 +298,8 @@ func (b *Binder) CheckLanguageUsage(language types.OID) error {
 	return nil
 }
 
-// functionNamed finds a function by its name and the types of its arguments.
-// If none are given, it is to be of one of the kinds (nil: any).
+// functionNamed finds a function by its name and argument types. Without argument types it must be of one of kinds, unless that
+// is nil.
 func (b *Binder) functionNamed(n *pg.ObjectWithArgs, word string, kinds []function.Kind) (*function.Func, error) {
 	parts := bind.Names(n.Objname)
 	name := parts[len(parts)-1]

@@ -151,7 +151,7 @@ func (b *Binder) newIndex(n *pg.IndexStmt, rel *desc.Relation, s *bind.TableScop
 		return nil, err
 	}
 	x := &logical.CreateIndex{Table: rel.OID, Bound: rel, Name: n.Idxname, IfNotExists: n.IfNotExists, Space: space}
-	x.Concurrently = n.Concurrent && rel.Persistence != desc.Temp // nobody else writes such a table
+	x.Concurrently = n.Concurrent && rel.Persistence != desc.Temp // no other session writes a temporary table
 	if x.Only = !n.Relation.Inh; n.Concurrent && rel.Partition != nil {
 		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "cannot create index on partitioned table \"%s\" concurrently", rel.Name)
 	}
@@ -189,8 +189,8 @@ func (b *Binder) newIndex(n *pg.IndexStmt, rel *desc.Relation, s *bind.TableScop
 	return x, b.includeAndPredicate(s, &x.Def, include, exprs.where)
 }
 
-// indexKey binds one key of an index over the columns of a scope. check looks at it, if there is one, between
-// the operator class and the order.
+// indexKey binds one index key over the columns of a scope. check, if not nil, is called after the operator class is resolved,
+// and before the order is.
 func (b *Binder) indexKey(s *bind.TableScope, method string, e *pg.IndexElem, exprs indexExprs, check func(*desc.IndexKey) error) (desc.IndexKey, error) {
 	k := desc.IndexKey{Mod: -1, Desc: e.Ordering == pg.SortByDir_SORTBY_DESC}
 	k.NullsFirst = k.Desc

@@ -125,7 +125,8 @@ func (b *Binder) inheritColumns(t *logical.CreateTable, rel *desc.Relation) erro
 	return nil
 }
 
-// conflictingDefault stands for the default of a column whose parents have several, until it is known whether it has its own.
+// conflictingDefault is the placeholder default of a column that inherits different defaults, until it is known whether it has
+// its own.
 const conflictingDefault = "@conflicting"
 
 // checkDefaultConflicts rejects a column that inherits conflicting defaults and has none of its own.
@@ -368,7 +369,7 @@ func (b *Binder) partitionBound(parent *desc.Relation, n *pg.PartitionBoundSpec)
 	return out, err
 }
 
-// boundLocation is where PostgreSQL points at a bound that does not fit.
+// boundLocation returns the location that PostgreSQL reports for an invalid bound.
 func boundLocation(n *pg.PartitionBoundSpec) int32 {
 	for _, list := range [][]*pg.Node{n.Lowerdatums, n.Listdatums} {
 		if len(list) > 0 {

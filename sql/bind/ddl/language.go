@@ -111,7 +111,7 @@ func (b *Binder) createTransform(n *pg.CreateTransformStmt) (logical.Utility, er
 	return nil, pgerr.Unsupported("a transform")
 }
 
-// dropBuiltin binds DROP of objects of which there are only the system's own.
+// dropBuiltin binds DROP for a kind of object that has only built-in instances.
 func (b *Binder) dropBuiltin(d *logical.Drop, n *pg.DropStmt) (logical.Utility, error) {
 	class := builtinKinds[n.RemoveType]
 	d.What = objectWord(n.RemoveType)

@@ -15,7 +15,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// What LIKE copies, beyond names, types and NOT NULL (the grammar's bits).
+// The INCLUDING options of LIKE, with the grammar's bits. Names, types and NOT NULL are always copied.
 const (
 	likeComments = 1 << iota
 	likeCompression
@@ -46,9 +46,8 @@ func (b *Binder) likeSource(n *pg.TableLikeClause) (*desc.Relation, error) {
 	return rel, b.checkLikePrivilege(rel)
 }
 
-// like copies the columns of another relation into a table being made, and what its
-// INCLUDING options name. The first columns are inherited: those of the same name become one with them, which is noted in
-// their definitions.
+// like copies another relation's columns into a new table, with whatever its INCLUDING options name. The table's first columns
+// are inherited. A copied column of the same name is merged with one, which is recorded in its definition.
 func (b *Binder) like(t *logical.CreateTable, n *pg.TableLikeClause, inherited []*pg.ColumnDef) error {
 	rel, err := b.likeSource(n)
 	if err != nil {

@@ -46,7 +46,7 @@ func (b *Binder) createOperatorClass(n *pg.CreateOpClassStmt) (logical.Utility, 
 	return c, nil
 }
 
-// newFamily parses what classes and families have in common.
+// newFamily parses the parts that operator classes and families share.
 func (b *Binder) newFamily(f *desc.OperatorFamily, name []*pg.Node, method, what string) error {
 	parts := bind.Names(name)
 	var err error
@@ -179,7 +179,7 @@ func (b *Binder) members(f *desc.OperatorFamily, t *types.Type, items []*pg.Node
 	return nil
 }
 
-// droppedMembers parses what ALTER OPERATOR FAMILY … DROP names by number and types.
+// droppedMembers parses the members in ALTER OPERATOR FAMILY … DROP, which are identified by number and types.
 func (b *Binder) droppedMembers(f *desc.OperatorFamily, items []*pg.Node) error {
 	for _, node := range items {
 		n := node.GetCreateOpClassItem()
@@ -234,7 +234,7 @@ func addMember(list []desc.FamilyMember, m desc.FamilyMember, what string, b *Bi
 	return append(list, m), nil
 }
 
-// pairOf is the types of an operator's operands; one stands for both.
+// pairOf resolves an operator's operand types. A single type is used for both.
 func (b *Binder) pairOf(args []*pg.Node) (left, right *types.Type, err error) {
 	if left, _, err = b.TypeName(args[0].GetTypeName()); err != nil || len(args) == 1 {
 		return left, left, err

@@ -108,7 +108,7 @@ func checkOperatorAttributes(op *desc.Operator, given map[string][]string) error
 	for _, rule := range []struct {
 		has    bool
 		text   string
-		binary bool // what only operators with two operands can have, all but commutators only boolean ones
+		binary bool // only for binary operators; all but COMMUTATOR also need a boolean result
 	}{
 		{given["commutator"] != nil, "have commutators", true},
 		{op.Join != 0, "have join selectivity", true},

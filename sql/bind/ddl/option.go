@@ -42,7 +42,8 @@ func optionNames(n *pg.Node) []string {
 	return []string{optionText(n)}
 }
 
-// optionKinds are the options of CREATE AGGREGATE, OPERATOR, TYPE and TEXT SEARCH that must be names, by what they name.
+// optionKinds has the options of CREATE AGGREGATE, OPERATOR, TYPE and TEXT SEARCH whose value must be a name, with the kind of
+// name.
 var optionKinds = func() map[string]string {
 	kinds := map[string]string{}
 	for _, option := range strings.Fields("leftarg rightarg stype mstype subtype") {

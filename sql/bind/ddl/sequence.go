@@ -143,7 +143,7 @@ func (b *Binder) sequenceParameters(d *desc.SequenceDef, options []*pg.Node, fre
 			numbers[name] = n
 		}
 	}
-	// value is a number; set is false for NO MAXVALUE and what is not given.
+	// value returns a numeric option. set is false if it is absent, or is NO MINVALUE or NO MAXVALUE.
 	value := func(name string) (v int64, set bool) {
 		v, set = numbers[name]
 		return v, set

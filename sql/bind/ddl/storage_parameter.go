@@ -25,8 +25,8 @@ type parameter struct {
 	min, max float64
 }
 
-// parameters are those of PostgreSQL (manual, CREATE TABLE, ALTER TABLE and CREATE INDEX), which are kept
-// and shown, since this storage has no use for most of them, and columnar.
+// parameters lists PostgreSQL's storage parameters (manual, CREATE TABLE, ALTER TABLE and CREATE INDEX), and columnar. Most
+// have no effect on this storage engine, and are only stored and shown.
 var parameters = []parameter{
 	{'t', "fillfactor", false, 10, 100},
 	{'t', "toast_tuple_target", false, 128, 8160},

@@ -19,7 +19,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// subscriptionOptions are those of a subscription as they were given; others are nil.
+// subscriptionOptions has the options that a statement specifies for a subscription. The others are nil.
 type subscriptionOptions struct {
 	flags    map[string]*bool
 	texts    map[string]*string
@@ -33,7 +33,7 @@ func (o *subscriptionOptions) on(name string, usual bool) bool {
 	return usual
 }
 
-// subscriptionOptions parses WITH (…), in which only some names may stand.
+// subscriptionOptions parses WITH (…), and accepts only the known names.
 func (b *Binder) subscriptionOptions(list []*pg.Node, known ...string) (*subscriptionOptions, error) {
 	o := &subscriptionOptions{flags: map[string]*bool{}, texts: map[string]*string{}}
 	for _, n := range list {
@@ -90,7 +90,7 @@ func SlotName(name string) error {
 	return nil
 }
 
-// apply sets what the options say of the subscription itself.
+// apply copies the options to the subscription's descriptor.
 func (o *subscriptionOptions) apply(s *desc.Subscription) {
 	s.Binary, s.Stream, s.DisableOnError = o.on("binary", s.Binary), o.on("streaming", s.Stream), o.on("disable_on_error", s.DisableOnError)
 	s.AsTableOwner, s.PasswordRequired = !o.on("run_as_owner", !s.AsTableOwner), o.on("password_required", s.PasswordRequired)

@@ -107,8 +107,8 @@ func (b *Binder) createSearchDictionary(n *pg.DefineStmt) (logical.Utility, erro
 	return &logical.CreatePlaced{What: dictionaryWords, Object: dictionary}, nil
 }
 
-// createSearchTemplate binds CREATE TEXT SEARCH TEMPLATE. What its dictionaries do, an extension has registered under the name of
-// the function that gives their lexemes.
+// createSearchTemplate binds CREATE TEXT SEARCH TEMPLATE. An extension must have registered the implementation under the name
+// of its lexize function.
 func (b *Binder) createSearchTemplate(n *pg.DefineStmt) (logical.Utility, error) {
 	if !privilege.Superuser(b.Catalog, b.User) {
 		return nil, pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to create text search templates")
@@ -152,7 +152,7 @@ type parserFunction struct {
 	args           int // of type internal, but for one
 }
 
-// parserFunctions are those of the only parser there is, by the names that CREATE TEXT SEARCH PARSER has for them.
+// parserFunctions lists the functions of the only text search parser, by their option names in CREATE TEXT SEARCH PARSER.
 var parserFunctions = []parserFunction{{"start", "prsd_start", 2}, {"gettoken", "prsd_nexttoken", 3}, {"end", "prsd_end", 1}, {"headline", "prsd_headline", 3}, {"lextypes", "prsd_lextype", 1}}
 
 // createSearchParser binds CREATE TEXT SEARCH PARSER: one of the functions of the system's own.
@@ -229,7 +229,7 @@ func (b *Binder) alterSearchConfig(n *pg.AlterTSConfigurationStmt) (logical.Util
 	}}, err
 }
 
-// changeMapping changes which dictionaries a configuration asks.
+// changeMapping changes a configuration's mapping from token types to dictionaries.
 func (b *Binder) changeMapping(c *desc.SearchConfig, n *pg.AlterTSConfigurationStmt) error {
 	var kinds []int
 	for _, name := range bind.Names(n.Tokentype) {

@@ -36,7 +36,7 @@ func (b *Binder) createTrigger(n *pg.CreateTrigStmt) (logical.Utility, error) {
 		t.Args = append(t.Args, a.GetString_().GetSval())
 	}
 	if n.Isconstraint {
-		t.Constraint, t.Deferrable, t.Deferred = 1, n.Deferrable, n.Initdeferred // the OID is given later
+		t.Constraint, t.Deferrable, t.Deferred = 1, n.Deferrable, n.Initdeferred // the OID is assigned later
 	}
 	if err := b.checkTriggerRelation(rel, t, len(n.TransitionRels) > 0); err != nil {
 		return nil, err
@@ -127,7 +127,7 @@ func (b *Binder) checkTriggerRelation(rel *desc.Relation, t *desc.TriggerDef, tr
 	return nil
 }
 
-// checkTriggerDefinition checks what does not depend on the table.
+// checkTriggerDefinition makes the checks that do not depend on the table.
 func checkTriggerDefinition(t *desc.TriggerDef, when, columns bool) error {
 	unsupported := func(message string) error { return pgerr.New(pgerr.FeatureNotSupported, message) }
 	switch {
@@ -193,7 +193,7 @@ func (b *Binder) triggerFunction(parts []string) (types.OID, error) {
 	return b.functionReturning(types.Trigger, parts)
 }
 
-// functionReturning finds the function without arguments that a trigger calls, by what it returns.
+// functionReturning finds a trigger's function, which must have no arguments and return type t.
 func (b *Binder) functionReturning(t *types.Type, parts []string) (types.OID, error) {
 	name := parts[len(parts)-1]
 	list := b.LookupFunctions(name)

@@ -26,7 +26,7 @@ func (b *Binder) createEnum(n *pg.CreateEnumStmt) (logical.Utility, error) {
 	return c, nil
 }
 
-// typeSchema finds the schema in which a new type goes; pg_temp may not be there yet.
+// typeSchema returns the schema for a new type. The temporary schema may not exist yet.
 func (b *Binder) typeSchema(r *pg.RangeVar) (schema types.OID, temp bool, err error) {
 	temp = b.inTemp(r)
 	schema, err = b.creationSchema(r, temp)

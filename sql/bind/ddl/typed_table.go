@@ -85,7 +85,7 @@ func (b *Binder) typed(a *logical.Alter, c *pg.AlterTableCmd) error {
 	return nil
 }
 
-// checkTypedTable rejects what a typed table alone may not do.
+// checkTypedTable rejects the actions that are not allowed on a typed table.
 func (t *alteration) checkTypedTable(c *pg.AlterTableCmd) error {
 	what := map[pg.AlterTableType]string{pg.AlterTableType_AT_AddColumn: "add column to", pg.AlterTableType_AT_DropColumn: "drop column from",
 		pg.AlterTableType_AT_AlterColumnType: "alter column type of", pg.AlterTableType_AT_AddInherit: "change inheritance of",
