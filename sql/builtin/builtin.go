@@ -1,6 +1,6 @@
-// Package builtin lists the kernels of PostgreSQL's own functions.
+// Package builtin collects the kernels of all built-in functions from its subpackages.
 //
-// It exists so that server/node names one package instead of one for each family.
+// It lets server/node import one package instead of one for each family of functions.
 package builtin
 
 import (
