@@ -1,11 +1,10 @@
-// Package agg is the aggregates: the manual's section 9.21.
+// Package agg implements the aggregate functions (PostgreSQL manual, 9.21).
 //
-// State lies in slices indexed by group; adding a number to a group allocates
-// nothing. Keys are signatures, since pg_proc gives aggregates no prosrc.
+// States are kept in slices indexed by group, so adding a number to a group does not allocate. Kernels are keyed by signature,
+// since aggregates have no prosrc.
 //
-// Invariants: an aggregator skips nulls where PostgreSQL's does; values that it
-// keeps are copies; what can take rows out again (function.Retractor) gives the
-// same result as if they had never been there, to the last digit.
+// Invariants: an aggregator ignores nulls where PostgreSQL's does. It copies the values that it retains. After a
+// function.Retractor has removed rows, its result is exactly what it would be had they never been added.
 package agg
 
 import (

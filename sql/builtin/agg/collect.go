@@ -18,7 +18,7 @@ func collections(t function.Table) {
 	t["array_agg(anyarray)"] = agg(func(c *function.Call) function.Aggregator { return &nestAgg{elem: elemType(c)} })
 }
 
-// mostBytes is how long a value may be (manual, appendix K).
+// mostBytes is the maximum size of a value (PostgreSQL manual, appendix K).
 const mostBytes = 1<<30 - 1
 
 // stringAgg joins strings, each after its own delimiter.
@@ -99,7 +99,7 @@ func totalLength(texts [][]byte) (n int) {
 	return n
 }
 
-// textSize is what a text that grows may take: a long one is copied now and then, and there are two of it.
+// textSize returns the memory that a growing text may need. A long one exists twice while it is copied.
 func textSize(t []byte) int {
 	if cap(t) > budget.Large {
 		return 2 * cap(t)
@@ -133,7 +133,7 @@ func (b *bag) merge(o *bag, from, to int) {
 	}
 }
 
-// tooLong tells whether the values of a group are too many bytes for one array.
+// tooLong reports whether the values of a group are too many bytes for one array.
 func (b *bag) tooLong(group int) bool {
 	if b.values == nil || b.t.Phys != types.Bytes || b.values.HeapBytes() <= mostBytes {
 		return false

@@ -9,7 +9,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// spread says which of the measures a call wants.
+// spread selects the measure: sample or population, and variance or standard deviation.
 type spread struct{ sample, root bool }
 
 func deviations(t function.Table) {
@@ -57,7 +57,7 @@ func addFloats[T float32 | float64](a *floatSpread, groups []int32, v *vector.Ve
 		before := a.sum[g]
 		n, sum := a.n[g]+1, before+x
 		a.n[g], a.sum[g] = n, sum
-		// A mean needs the squares only to fail where they overflow, and those of ordinary numbers add nothing to that.
+		// A mean needs the squares only to detect overflow, which ordinary numbers cannot cause.
 		if d := x*n - sum; a.avg && d < ordinary && d > -ordinary {
 			continue
 		} else if n > 1 {

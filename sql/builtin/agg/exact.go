@@ -19,7 +19,7 @@ type sumNumeric struct {
 	short  []shortSum
 	scale  int // of short, if scaled
 	scaled bool
-	long   []numeric.Sum // what does not go into short; empty until there is some
+	long   []numeric.Sum // the values that do not fit short; empty until there is one
 	// second takes the values of a second scale, such as the zeros of CASE … ELSE 0. It has no second itself.
 	second *sumNumeric
 	nested bool
@@ -28,7 +28,7 @@ type sumNumeric struct {
 // shortSum is the sum of some integers, and their number.
 type shortSum struct{ sum, n int64 }
 
-// smallSum is below what values a batch of them cannot overflow.
+// smallSum is the bound below which the sum of a batch of values cannot overflow.
 const smallSum = math.MaxInt64 / vector.Size
 
 func (a *sumNumeric) Grow(n int) {
@@ -191,7 +191,7 @@ func (a *sumNumeric) addDecimal(g int32, d numeric.Decimal) {
 	}
 }
 
-// takes tells whether short is for a scale. It is for the first that comes.
+// takes reports whether short is for a scale. It is for the first that comes.
 func (a *sumNumeric) takes(scale int) bool {
 	if !a.scaled {
 		a.scale, a.scaled = scale, true
@@ -287,7 +287,7 @@ func (a *sumNumeric) Size() int {
 	return size
 }
 
-// Remove takes a row out while all have one scale. Else nobody knows which scale the rest has.
+// Remove removes a row if all values have the same scale. Otherwise the scale of the remaining sum is unknown.
 func (a *sumNumeric) Remove(group int32, args []*vector.Vector, row int32) error {
 	v := args[0]
 	if v.Null(int(row)) {
@@ -308,7 +308,7 @@ func (a *sumNumeric) Remove(group int32, args []*vector.Vector, row int32) error
 	return nil
 }
 
-// sumWhole is sumNumeric of integers, whose scale never changes: rows can always go out.
+// sumWhole is sumNumeric for integers. Their scale never changes, so rows can always be removed.
 type sumWhole struct{ sumNumeric }
 
 func (a *sumWhole) Remove(group int32, args []*vector.Vector, row int32) error {

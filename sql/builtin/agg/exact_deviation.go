@@ -16,7 +16,7 @@ type exactSpread struct {
 	short  []numeric.ShortMoments
 	scale  int // of short, if scaled
 	scaled bool
-	long   []numeric.Moments // what does not go into short; empty until there is some
+	long   []numeric.Moments // the values that do not fit short; empty until there is one
 }
 
 func (a *exactSpread) Grow(n int) { a.short = grow(a.short, n) }

@@ -163,7 +163,7 @@ func (a *extremeOf[T]) Result(first, n int, out *vector.Vector) error {
 
 func (a *extremeOf[T]) Size() int { return 9 * len(a.best) }
 
-// firstLimit is how many bytes of replaced values are kept before they are dropped.
+// firstLimit is the size of the replaced values at which they are first discarded.
 const firstLimit = 1 << 20
 
 // extreme is min and max by a type's order. Values replaced stay in best's heap
@@ -180,7 +180,7 @@ type extreme struct {
 	err       error // the first failure of compare
 }
 
-// Orderless tells whether it does not matter which of equal values is kept.
+// Orderless reports whether it does not matter which of equal values is kept.
 func (a *extreme) Orderless() bool { return a.same }
 
 // Associative implements function.Associative: Add and Merge both keep the first of equal values.

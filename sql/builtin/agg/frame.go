@@ -7,7 +7,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// Floats cannot be removed from a sum without changing PostgreSQL's digits, so each moving frame is added up anew (function.Framer).
+// Subtracting floats from a sum would give other digits than PostgreSQL's, so each moving frame is summed from scratch
+// (function.Framer).
 
 func (a *sumFloat[T]) Frame(v *vector.Vector, from, to int, out *vector.Vector, at int) bool {
 	sum, n, _ := sumFrame[T, T](v, from, to)

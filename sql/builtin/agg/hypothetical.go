@@ -28,13 +28,13 @@ func hypotheticals(t function.Table) {
 	add("cume_dist", func(s *place) any { return float64(s.less+s.equal+1) / float64(s.n+1) })
 }
 
-// place is where the row that is not there would stand.
+// place has the counts that determine the hypothetical row's rank.
 type place struct {
 	n, less, equal, distinct int64
 	last                     []*vector.Vector // the row before, if it was less
 }
 
-// hypothetical counts the rows before the one that the direct arguments are.
+// hypothetical counts the rows that sort before the hypothetical row, which the direct arguments form.
 type hypothetical struct {
 	f       func(s *place) any
 	order   []function.Order

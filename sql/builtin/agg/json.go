@@ -146,7 +146,7 @@ func (a *jsonbList) Add(groups []int32, args []*vector.Vector, sel []int32) erro
 			return err
 		}
 		a.elems[groups[k]] = append(a.elems[groups[k]], append([]byte(nil), b...))
-		a.size += 48 + len(b) // its place in the list, which is copied as it grows, too
+		a.size += 48 + len(b) // includes its slot in the list, which is copied as that grows
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ type mode struct {
 	state []runs
 }
 
-// runs is the value at hand and the one that came most often.
+// runs tracks the current value and the most frequent one.
 type runs struct {
 	value, best *vector.Vector
 	n, most     int64
@@ -89,8 +89,8 @@ func (a *mode) Size() int { return 256 * len(a.state) }
 
 // picker finds the value at a fraction of sorted rows.
 type picker struct {
-	// ranks are the rows on both sides of a fraction of n rows, and how far it is from low
-	// to high; they may be one.
+	// ranks returns the ranks on both sides of a fraction of n rows, which may be equal, and the interpolation weight between
+	// them.
 	ranks func(n int64, fraction float64) (low, high int64, part float64)
 	// between writes the value between two rows.
 	between func(values *vector.Vector, low, high int, part float64, out *vector.Vector, at int) error
@@ -146,7 +146,7 @@ type sample struct {
 	places     []int32 // in values, of the ranks that came
 }
 
-// place is where the row of a rank is kept.
+// place returns the index at which the row of a rank is stored.
 func (s *sample) place(rank int64) int {
 	k, _ := slices.BinarySearch(s.ranks, rank)
 	return int(s.places[k])
@@ -154,7 +154,7 @@ func (s *sample) place(rank int64) int {
 
 func (a *percentiles) Grow(n int) { a.state = grow(a.state, n) }
 
-// Expect says how many rows a group will have.
+// Expect implements function.Expecter.
 func (a *percentiles) Expect(group int32, rows int64) { a.state[group].rows = rows }
 
 // Empty notes the fraction of a group without rows.
@@ -162,13 +162,13 @@ func (a *percentiles) Empty(group int32, direct []*vector.Vector) error {
 	return a.learn(int(group), direct[0], 0)
 }
 
-// Ranks is function.Picker's.
+// Ranks implements function.Picker.
 func (a *percentiles) Ranks(group int32, direct []*vector.Vector) ([]int64, error) {
 	err := a.learn(int(group), direct[0], 0)
 	return a.state[group].ranks, err
 }
 
-// Pick is function.Picker's.
+// Pick implements function.Picker.
 func (a *percentiles) Pick(group int32, values *vector.Vector) {
 	s := &a.state[group]
 	for i := range s.ranks {

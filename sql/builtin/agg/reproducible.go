@@ -57,7 +57,7 @@ type reproducible struct {
 	final    func(*line) (float64, bool) // nil: the result is the encoded state
 	plainSum bool
 	n        []int64
-	sums     [][]exact.Sum // by ofX and its kin, then by group
+	sums     [][]exact.Sum // indexed by ofX and the following constants, then by group
 	// large sums the squares of values beyond ordinary, since avg fails where the variance overflows. It grows on demand.
 	large []exact.Sum
 	last  float64 // the value added last, for Remove
@@ -250,7 +250,7 @@ func (a *reproducible) round(g int, s *line) (overflow bool) {
 
 func (a *reproducible) Result(first, n int, out *vector.Vector) error {
 	var state []byte
-	s := &a.line // a window asks for each row's result alone
+	s := &a.line // a window requests each row's result separately
 	if len(a.n) > 1 {
 		s = new(line)
 	}

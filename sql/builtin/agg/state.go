@@ -12,10 +12,10 @@ import (
 	"datapunk/types/vector"
 )
 
-// The functions of which PostgreSQL's aggregates are made and whose states are arrays or numbers,
-// for users' own aggregates. PostgreSQL's aggregates here do not need them.
+// This file has the support functions of PostgreSQL's aggregates whose states are arrays or numbers. They exist for
+// user-defined aggregates; the built-in ones do not use them.
 
-// parts are the elements of a state, of which there must be n.
+// parts returns the elements of a state, which must have n of them.
 func parts[T any](v *vector.Vector, i, n int, name string) ([]T, error) {
 	a, err := array.Decode(v.Bytes(i), v.Type.Root().Elem)
 	if err != nil {
