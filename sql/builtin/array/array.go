@@ -1,7 +1,6 @@
-// Package array is the kernels of arrays: the manual's section 9.19.
+// Package array implements the array functions and operators (PostgreSQL manual, 9.19).
 //
-// An array is decoded for each call; what a kernel returns is encoded afresh, so
-// that an array without elements always has no dimensions.
+// Each call decodes its arrays and encodes its result, so an empty array always has zero dimensions.
 //
 // Invariant: elements are compared as their type's operators do (types/kernel).
 package array

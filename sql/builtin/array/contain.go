@@ -17,7 +17,7 @@ func containment(t function.Table) {
 	t["arraycontains"], t["arraycontained"], t["arrayoverlap"] = containing(0, true), containing(1, true), containing(0, false)
 }
 
-// containing tells whether all (or any) elements of one array are in the other one, which is argument number of.
+// containing reports whether all (or any) elements of one array are in the other one, which is argument number of.
 func containing(of int, all bool) function.Impl {
 	return function.Impl{CanRaise: true, Eval: func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		none, elem := c.Collation == types.NoCollation, args[0].Type.Root().Elem
@@ -47,7 +47,7 @@ func containing(of int, all bool) function.Impl {
 	}}
 }
 
-// side is an array of the row at hand: decoded, or as it lies if its elements are equal when their bytes are.
+// side is one operand's array for the current row. It stays encoded if its elements can be compared as bytes.
 type side struct {
 	values  *vector.Vector
 	ready   bool // a constant was read
@@ -72,7 +72,7 @@ func (s *side) read(i int) (err error) {
 // manyPairs of elements are not compared one by one.
 const manyPairs = 1 << 12
 
-// among tells whether all (or any) of b are in a; a null, which is nil, is in nothing.
+// among reports whether all (or any) of b are in a; a null, which is nil, is in nothing.
 func among(a, b [][]byte, all bool) bool {
 	if len(a)*len(b) > manyPairs {
 		return amongMany(a, b, all)

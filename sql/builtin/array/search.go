@@ -41,7 +41,7 @@ func read(v *vector.Vector, i int) (*array.Array, error) {
 	return array.Decode(v.Bytes(i), v.Type.Root().Elem)
 }
 
-// matches tells whether element k is the value of row i, nulls being alike.
+// matches reports whether element k is the value of row i, nulls being alike.
 func matches(order kernel.Compare, a *array.Array, k int, v *vector.Vector, i int) bool {
 	if an, vn := a.Elems.Null(k), v.Null(i); an || vn {
 		return an && vn
@@ -110,8 +110,8 @@ func searches(t function.Table) {
 	t["width_bucket_array"] = function.Row(widthBucket)
 }
 
-// comparing is a function that compares elements of its first argument, unless that is null. What it does
-// is refused for arrays of several dimensions, if refused says it.
+// comparing builds a function that compares the elements of its first argument, unless that is null. If refused is not "", it
+// names the operation in the error for a multidimensional array.
 func comparing(refused string, fn func(a *array.Array, order kernel.Compare, args []*vector.Vector, i int, out *vector.Vector) error) function.Impl {
 	return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 		if args[0].Null(i) {
