@@ -1,4 +1,4 @@
-// Package bit is the kernels of bit strings: the manual's section 9.6 and their casts.
+// Package bit implements the bit string functions, operators and casts (PostgreSQL manual, 9.6).
 package bit
 
 import (
@@ -132,7 +132,7 @@ func position(b, sub bits) int32 {
 	return 0
 }
 
-// part is substring: n bits from a place that counts from 1 and may lie before it.
+// part implements substring: n bits from a 1-based position, which may be less than 1.
 func part(b bits, from, n int32) (bits, error) {
 	if n < 0 {
 		return bits{}, pgerr.New(pgerr.SubstringError, "negative substring length not allowed")
@@ -144,7 +144,7 @@ func part(b bits, from, n int32) (bits, error) {
 	return b.Slice(int(start), int(end)), nil
 }
 
-// after is what follows from a place on.
+// after returns the bits from a 1-based position on.
 func after(b bits, from int32) bits {
 	return b.Slice(min(max(int(from)-1, 0), b.N), b.N)
 }
