@@ -48,8 +48,7 @@ func mixed[A, B any](f func(c *function.Call, a A, b B) int) loop.Order {
 	}
 }
 
-// byDay compares dates with one timestamp as days, and leaves the rest to another kernel: a date that is before noon of a day is not
-// behind that day.
+// byDay compares dates with a constant timestamp as day numbers, and passes other cases to another kernel.
 func byDay(op loop.Op, other function.Impl) function.Impl {
 	return function.Impl{Eval: func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		if !args[1].Const || args[0].Const || args[1].Null(0) {

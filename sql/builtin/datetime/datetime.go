@@ -1,11 +1,10 @@
-// Package datetime is the kernels of dates, times, timestamps and intervals: the
-// manual's section 9.9 and to_char and its kin of 9.8.
+// Package datetime implements the date and time functions and operators (PostgreSQL manual, 9.9), and their formatting
+// functions such as to_char (9.8).
 //
-// Package types/datetime has the arithmetic; what is here fits it to vectors and
-// takes the zone and the three clocks from the call's Env.
+// Package types/datetime has the arithmetic. This package applies it to vectors, and takes the time zone and the clocks from
+// the call's Env.
 //
-// Invariant: the zone is the session's at the time of the call; what a kernel
-// caches is dropped when it changes.
+// Invariant: a kernel uses the session's time zone at the time of the call, and discards its cached state when that changes.
 package datetime
 
 import (

@@ -8,8 +8,9 @@ import (
 
 const minute = timestamp(60_000_000)
 
-// byMinute makes a kernel of a function that takes a field of a timestamp, or cuts it at one. Rows of a log come in the order of
-// time, many within one minute: where the function gives the same at both ends of a minute, it is not asked for the rows between.
+// byMinute builds a kernel from a function that extracts a field of a timestamp, or truncates it. Log rows arrive in time
+// order, many in each minute. If the function has the same result at both ends of a minute, that is reused for the rows in
+// between.
 func byMinute[R comparable](f func(c *function.Call, unit string, t timestamp) (R, error), put func(out *vector.Vector, i int, r R)) function.Impl {
 	return function.Impl{CanRaise: true, Eval: func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		var r R

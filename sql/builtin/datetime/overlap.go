@@ -12,7 +12,7 @@ type span[T any] struct {
 	aNull, bNull bool
 }
 
-// overlap tells whether two spans have a moment in common; ok is false where nulls
+// overlap reports whether two spans have a moment in common; ok is false where nulls
 // leave it open.
 func overlap[T any](s, u span[T], compare func(a, b T) int) (result, ok bool) {
 	order := func(x span[T]) (span[T], bool) {

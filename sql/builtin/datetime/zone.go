@@ -68,5 +68,5 @@ func zones(t function.Table) {
 	})
 }
 
-// argument remembers the zone that a call was last given by its name.
+// argument returns the call's cache of the last zone name that it resolved.
 func argument(c *function.Call) *datetime.LastZone { return &bucketsOf(c).named }
