@@ -139,7 +139,7 @@ func fromArray(_ *function.Call, args []*vector.Vector, i int, out *vector.Vecto
 	return put(textsearch.Collect(found, 0), nil, i, out)
 }
 
-// unnest gives each lexeme with its positions and weights.
+// unnest returns each lexeme with its positions and weights.
 func unnest(_ *function.Call, args []*vector.Vector) (function.Rows, error) {
 	d := textsearch.Decode(string(args[0].Bytes(0)))
 	columns := []*types.Type{types.Text, types.Builtin(types.Int2.Array), types.TextArray}
@@ -162,7 +162,7 @@ func unnest(_ *function.Call, args []*vector.Vector) (function.Rows, error) {
 	}), nil
 }
 
-// weights reads the argument of a ranking that says what occurrences count, from D to A.
+// weights parses the weights argument of a ranking function, from D to A.
 func weights(v *vector.Vector, i int) (w textsearch.Weights, err error) {
 	a, err := array.Decode(v.Bytes(i), types.Float4)
 	switch {

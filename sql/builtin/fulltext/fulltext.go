@@ -1,6 +1,6 @@
-// Package fulltext is the kernels of text search: the manual's section 9.13.
+// Package fulltext implements the text search functions and operators (PostgreSQL manual, 9.13).
 //
-// What words a text has is a matter of a configuration, which comes through function.Search.
+// A text search configuration, obtained through function.Search, turns a text into lexemes.
 package fulltext
 
 import (
@@ -43,10 +43,10 @@ func revised(c *function.Call) bool { return c.Func.Has(compat.NewDictionaries) 
 type query struct {
 	stored  string
 	decoded textsearch.Query
-	words   textsearch.Document // memory for the document at hand
+	words   textsearch.Document // buffer for the current document
 }
 
-// asked gives the query in row i of v.
+// asked returns the query in row i of v.
 func asked(c *function.Call, v *vector.Vector, i int) *query {
 	q, ok := c.State.(*query)
 	if !ok {
@@ -115,7 +115,7 @@ func matches(t function.Table) {
 	}
 }
 
-// configuration is that of an OID, 0 being the session's.
+// configuration returns the text search configuration with an OID, or the session's default for 0.
 func configuration(env *function.Env, oid types.OID, revised bool) (a analyze.Analyzer, err error) {
 	if oid == 0 {
 		if oid, err = env.Search.Current(); err != nil {
@@ -126,7 +126,7 @@ func configuration(env *function.Env, oid types.OID, revised bool) (a analyze.An
 	return analyze.Analyzer{Config: config, Revised: revised}, err
 }
 
-// tooLong tells of a word that is passed over.
+// tooLong sends the notice that a word is ignored.
 func tooLong(env *function.Env) {
 	e := pgerr.New(pgerr.ProgramLimitExceeded, "word is too long to be indexed").
 		WithDetail("Words longer than %d characters are ignored.", textsearch.MaxWord+1)
@@ -137,8 +137,8 @@ func tooLong(env *function.Env) {
 // bytesPerWord estimates the memory of a word in a document or a query.
 const bytesPerWord = 128
 
-// words hands on the lexemes of a text behind a position, and gives the last one's. Stop words have a
-// position and no lexeme.
+// words passes the lexemes of a text to found, with positions that continue after a given one, and returns the last position. A
+// stop word takes a position but has no lexeme.
 func words(env *function.Env, config analyze.Analyzer, text string, after int, found func(analyze.Word)) (int, error) {
 	var memory budget.Growth
 	for w := range config.Words(text, after, textsearch.MaxWord, func() { tooLong(env) }) {

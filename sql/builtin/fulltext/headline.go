@@ -99,7 +99,7 @@ func (h *headline) cancelled(steps int) bool {
 	return false
 }
 
-// shown is a token of the text. A token that several words of a query find stands there as often.
+// shown is a token of the text. It is repeated for each word of the query that matches it.
 type shown struct {
 	analyze.Token
 	position               int
@@ -200,7 +200,7 @@ func (h *headline) of(text string) (string, error) {
 	return b.String(), h.call.Env.Interrupt()
 }
 
-// read cuts the text, and finds the words of the query in it. All of a phrase is what stands for it.
+// read tokenizes the text, and finds the query's words in it.
 func (h *headline) read(text string) {
 	h.words = h.words[:0]
 	position := 0
@@ -241,17 +241,17 @@ func (h *headline) find(lexeme string, position int) {
 	})
 }
 
-// noWord tells tokens that do not count as words: those whose parts follow them, too.
+// noWord reports whether a kind of token does not count as a word. That includes compounds whose parts follow as tokens.
 func noWord(k analyze.Kind) bool { return k == analyze.Blank || k == analyze.Tag || repeated(k) }
 
 func repeated(k analyze.Kind) bool {
 	return k == analyze.URL || k == analyze.HyphenNumWord || k == analyze.HyphenASCIIWord || k == analyze.HyphenWord
 }
 
-// interesting tells words of the query.
+// interesting reports whether token i matches a word of the query.
 func (h *headline) interesting(i int) bool { return h.words[i].found != nil && !h.words[i].again }
 
-// badEnd tells what a headline does not end with.
+// badEnd reports whether a headline should not end with token i.
 func (h *headline) badEnd(i int) bool {
 	switch k := h.words[i].Kind; k {
 	case analyze.ScientificFloat, analyze.Version, analyze.Decimal, analyze.Integer, analyze.Unsigned, analyze.Protocol, analyze.Entity:
@@ -307,7 +307,7 @@ func (h *headline) cover(from int) (first, last int, ok bool) {
 	return 0, 0, false
 }
 
-// finder looks for words of the query between two places.
+// finder returns a Finder for the tokens from first to last.
 func (h *headline) finder(first, last int) textsearch.Finder {
 	return func(word *textsearch.Node, where bool) (s textsearch.Spots, known textsearch.Known) {
 		for _, w := range h.words[first : last+1] {
@@ -326,7 +326,7 @@ func (h *headline) finder(first, last int) textsearch.Finder {
 	}
 }
 
-// show marks a part for the result. Tags are gaps, and wholes are left out whose parts follow.
+// show marks a range of tokens for output. Tags become gaps, and compounds whose parts follow are omitted.
 func (h *headline) show(first, last int) {
 	for i := first; i <= last; i++ {
 		w := &h.words[i]
@@ -373,7 +373,7 @@ func (h *headline) whole() {
 	h.show(bestFirst, bestLast)
 }
 
-// fit gives the part from p to q the length that is asked for, and a good end.
+// fit adjusts the range from p to q to the requested length, and to a good end.
 func (h *headline) fit(p, q int) (first, last int, t tally) {
 	first, last = p, p
 	i := p

@@ -8,7 +8,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// parts says which parts of a json document are text.
+// parts is the set of JSON value types that are indexed as text.
 type parts uint8
 
 const (
@@ -25,7 +25,7 @@ func invalid(format string, args ...any) *pgerr.Error {
 	return pgerr.Newf(pgerr.InvalidParameterValue, format, args...)
 }
 
-// chosen reads the argument that says which parts count: a name or an array of names.
+// chosen parses the filter argument, a name or an array of names.
 func chosen(flags []byte) (which parts, err error) {
 	const hint = `Possible values are: "string", "numeric", "boolean", "key", and "all".`
 	elems := [][]byte{flags}
@@ -48,7 +48,7 @@ func chosen(flags []byte) (which parts, err error) {
 	return which, nil
 }
 
-// documentTexts gives the texts of a json or jsonb value in the order in which they stand in it.
+// documentTexts returns a function that extracts the texts of a json or jsonb value, in document order.
 func documentTexts(binary bool) func(v *vector.Vector, i int, which parts) ([]string, error) {
 	if binary {
 		return func(v *vector.Vector, i int, which parts) ([]string, error) {
@@ -64,7 +64,7 @@ func documentTexts(binary bool) func(v *vector.Vector, i int, which parts) ([]st
 	}
 }
 
-// part is that which a scalar belongs to; null is none.
+// part returns the filter flag for a kind of scalar. Null has none.
 func part(k jsonb.Kind) parts {
 	switch k {
 	case jsonb.String:
@@ -109,7 +109,7 @@ func treeTexts(list []string, t *jsonb.Tree, which parts) []string {
 	return list
 }
 
-// replaceTexts puts another text in the place of each string of a jsonb value.
+// replaceTexts replaces each string of a jsonb value.
 func replaceTexts(b []byte, by func(string) (string, error)) ([]byte, error) {
 	switch jsonb.KindOf(b) {
 	case jsonb.String:

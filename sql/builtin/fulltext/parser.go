@@ -27,7 +27,7 @@ func known(c *function.Call, v *vector.Vector) error {
 	return nil
 }
 
-// parsers adds what shows how a text is taken apart.
+// parsers adds the functions that show how a text is tokenized.
 func parsers(t function.Table) {
 	kinds := function.Impl{Set: func(c *function.Call, args []*vector.Vector) (function.Rows, error) {
 		if err := known(c, args[0]); err != nil {
@@ -79,7 +79,7 @@ func tokens(c *function.Call, text string) (list []analyze.Token) {
 	return list
 }
 
-// lexemeArray is what a dictionary makes of a word as an array: none of a stop word, nil of one not known.
+// lexemeArray returns a dictionary's result as an array: empty for a stop word, and nil for an unknown word.
 func lexemeArray(lexemes []analyze.Lexeme, known bool) []byte {
 	if !known {
 		return nil
@@ -91,7 +91,7 @@ func lexemeArray(lexemes []analyze.Lexeme, known bool) []byte {
 	return array.OfTexts(list)
 }
 
-// debug is ts_debug: each token with the dictionaries that are asked, and the one that knows it.
+// debug implements ts_debug: each token with the dictionaries that are consulted, and the one that recognizes it.
 func debug(c *function.Call, config types.OID, text *vector.Vector) (function.Rows, error) {
 	analyzer, err := configuration(c.Env, config, revised(c))
 	if err != nil {

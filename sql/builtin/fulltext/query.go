@@ -76,7 +76,7 @@ func joined(op textsearch.Op, distance int, a, b textsearch.Query) ([]byte, erro
 	return q.Encode(), q.Check()
 }
 
-// rewriteBy is ts_rewrite with a SELECT of what to replace, and by what.
+// rewriteBy implements ts_rewrite with a SELECT of targets and substitutes.
 func rewriteBy(c *function.Call, text, sql string) ([]byte, error) {
 	q := textsearch.DecodeQuery(text)
 	if q == nil {
@@ -100,7 +100,7 @@ func rewriteBy(c *function.Call, text, sql string) ([]byte, error) {
 	return q.Encode(), err
 }
 
-// texts adds what makes documents and queries of texts, by a configuration or by the session's.
+// texts adds the functions that convert texts to documents and queries, under a given or the default configuration.
 func texts(t function.Table) {
 	both := func(name, byID string, f func(c *function.Call, config types.OID, args []*vector.Vector, i int, out *vector.Vector) error) {
 		t[name] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
@@ -162,13 +162,13 @@ func texts(t function.Table) {
 	}
 }
 
-// document makes one of several texts, between which no phrase goes on.
+// document builds one document from several texts. No phrase matches across their boundaries.
 func document(c *function.Call, config types.OID, texts ...string) (textsearch.Document, error) {
 	return Document(c.Env, config, revised(c), 1, texts)
 }
 
-// Document makes one of several texts with gaps of so many words between them. The configuration 0 is the
-// session's, and revised is as in analyze.Analyzer.
+// Document builds one document from several texts, with gap positions between them. Configuration 0 is the session's default,
+// and revised is as in analyze.Analyzer.
 func Document(env *function.Env, config types.OID, revised bool, gap int, texts []string) (textsearch.Document, error) {
 	analyzer, err := configuration(env, config, revised)
 	if err != nil {
@@ -192,7 +192,7 @@ func Document(env *function.Env, config types.OID, revised bool, gap int, texts 
 	return textsearch.Collect(found, mostPlaces), nil
 }
 
-// mostPlaces is how many places of a lexeme a text gives.
+// mostPlaces limits the positions that a text yields for one lexeme.
 const mostPlaces = 255
 
 type parser func(text string, lexemes textsearch.Lexemes) (textsearch.Query, *pgerr.Error, error)
@@ -219,8 +219,8 @@ func plain(c *function.Call, config types.OID, text string, op textsearch.Op) (t
 	return q, err
 }
 
-// lexemes makes a part of a query of a word, which may be several to a configuration: op joins them, with
-// stop words in their places.
+// lexemes returns the function that converts a word to a subquery. If the configuration splits the word, op joins the parts,
+// and stop words keep their positions.
 func lexemes(c *function.Call, config types.OID, op textsearch.Op) (textsearch.Lexemes, error) {
 	analyzer, err := configuration(c.Env, config, revised(c))
 	if err != nil {
@@ -241,7 +241,7 @@ func lexemes(c *function.Call, config types.OID, op textsearch.Op) (textsearch.L
 		if err := memory.Add(bytesPerWord); err != nil {
 			return nil, err
 		}
-		// A place has variants, one of which is to be found, with all its lexemes.
+		// A position has variants, one of which must match with all its lexemes.
 		var all, place, variant *textsearch.Node
 		var last analyze.Word
 		_, err := words(c.Env, analyzer, word, 0, func(w analyze.Word) {

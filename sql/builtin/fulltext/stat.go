@@ -12,8 +12,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// stat is ts_stat: in how many documents of a query each word is, and how often; with weights, only where it
-// has one of them.
+// stat implements ts_stat: for each word, the numbers of documents and occurrences in a query's result. With weights, only
+// occurrences with one of them count.
 func stat(c *function.Call, args []*vector.Vector) (function.Rows, error) {
 	mask := 0
 	if len(args) > 1 {
