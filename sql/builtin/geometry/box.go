@@ -6,7 +6,7 @@ import (
 	"datapunk/types/geometry"
 )
 
-// relations are the operators that say how boxes lie; circles have them too.
+// relations has the positional operators of boxes, which circles share.
 var relations = map[string]func(a, b box) bool{
 	"left": box.LeftOf, "right": func(a, b box) bool { return b.LeftOf(a) },
 	"below": box.Below, "above": func(a, b box) bool { return b.Below(a) },

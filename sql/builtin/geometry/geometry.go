@@ -1,5 +1,5 @@
-// Package geometry is the kernels of point, lseg, path, box, polygon, line and circle: the
-// manual's section 9.11.
+// Package geometry implements the functions and operators of point, lseg, path, box, polygon, line and circle (PostgreSQL
+// manual, 9.11).
 package geometry
 
 import (

@@ -54,10 +54,10 @@ func found(p point, ok bool) any {
 // nearest is the point found, null if its distance is not known.
 func nearest(p point, distance float64) any { return found(p, !math.IsNaN(distance)) }
 
-// far is the distance alone.
+// far returns only the distance.
 func far(_ point, distance float64) any { return distance }
 
-// met tells whether there is a point.
+// met reports whether there is a point.
 func met(_ point, ok bool) any { return ok }
 
 func segments(t function.Table) {
