@@ -69,7 +69,7 @@ func stripNulls(text string, inArrays bool) (string, error) {
 	return b.String(), nil
 }
 
-// documents adds what looks at a whole value.
+// documents adds the functions that inspect a whole value.
 func documents(t function.Table) {
 	t["json_typeof"] = function.Map1E(func(s string) (string, error) {
 		tree, err := jsonb.ParseTree(s, false)

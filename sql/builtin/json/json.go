@@ -1,10 +1,10 @@
-// Package json is the kernels of json, jsonb and jsonpath: the manual's section 9.16,
-// including the evaluation of SQL/JSON expressions.
+// Package json implements the functions and operators of json, jsonb and jsonpath (PostgreSQL manual, 9.16), and evaluates
+// SQL/JSON expressions.
 //
-// A json value is its text: what is taken out of it is shown as it was written. A
-// jsonb value is package types/jsonb's form and is worked on where it lies.
+// A json value is stored as text, and an extracted part keeps its original spelling. A jsonb value has the encoding of
+// types/jsonb, and is processed without decoding.
 //
-// Invariant: whatever a kernel here writes as json is valid JSON.
+// Invariant: every json value that a kernel returns is valid JSON.
 package json
 
 import "datapunk/sql/function"

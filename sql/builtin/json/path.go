@@ -28,7 +28,7 @@ func runner(c *function.Call) *jsonpath.Runner {
 	return r
 }
 
-// pathOptions reads the arguments after the path; the operators have none, and tell no fault.
+// pathOptions parses the arguments after the path. The operators have none, and suppress errors.
 func pathOptions(args []*vector.Vector, i int, zoned bool) jsonpath.Options {
 	o := jsonpath.Options{Silent: true, Zoned: zoned}
 	if len(args) > 2 {
@@ -37,7 +37,7 @@ func pathOptions(args []*vector.Vector, i int, zoned bool) jsonpath.Options {
 	return o
 }
 
-// paths adds what runs a jsonpath.
+// paths adds the functions that evaluate a jsonpath.
 func paths(t function.Table) {
 	for suffix, zoned := range map[string]bool{"": false, "_opr": false, "_tz": true} {
 		t["jsonb_path_exists"+suffix] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {

@@ -23,7 +23,7 @@ func document(v *vector.Vector, i int) (*jsonb.Tree, error) {
 	return jsonb.ParseTree(v.String(i), true)
 }
 
-// asked is document for who wants fields of an object: of jsonb, only these are read.
+// asked is like document for a caller that needs only some fields of an object. For jsonb, it decodes only those.
 func asked(c *function.Call, v *vector.Vector, i int, fields []types.Field) (*jsonb.Tree, error) {
 	return function.Apart(c.Env, v, i, func(v *vector.Vector, i int) (*jsonb.Tree, error) { return fieldsOf(v, i, fields) })
 }
@@ -57,7 +57,7 @@ func fieldsOf(v *vector.Vector, i int, fields []types.Field) (*jsonb.Tree, error
 type filler struct {
 	env  *function.Env
 	path []string // keys down to the value, for hints
-	// within is what the record to begin with has where the value goes, or nil.
+	// within is the base record's value for this field, or nil.
 	within *vector.Vector
 }
 
@@ -97,7 +97,7 @@ func (f *filler) value(t *types.Type, mod int32, tree *jsonb.Tree, out *vector.V
 		return f.array(root, mod, tree, out, i)
 	case root.Kind == types.Composite && tree.Kind != jsonb.String:
 		var base []*vector.Vector
-		if old := f.within; old != nil && !old.Null(0) { // whose fields stay where the object has none
+		if old := f.within; old != nil && !old.Null(0) { // its fields are kept where the object has none
 			var err error
 			if base, err = record.Decode(old.Bytes(0), Writer{f.env}.typeByOID); err != nil {
 				return err
@@ -128,7 +128,7 @@ func (f *filler) array(t *types.Type, mod int32, tree *jsonb.Tree, out *vector.V
 		return f.expectArray()
 	}
 	var leaves []*jsonb.Tree
-	// The first element says how deep arrays go.
+	// The first element determines the number of dimensions.
 	depth := 0
 	for at := tree; at.Kind == jsonb.Array && depth < array.MaxDims; depth++ {
 		if len(at.Children) == 0 {
@@ -220,8 +220,8 @@ func (f *filler) columns(list []types.Field, tree *jsonb.Tree, base []*vector.Ve
 	return cols, nil
 }
 
-// shape is the fields of a call's result: of the composite, of the list of column
-// definitions, or else those of the record to begin with.
+// shape returns the fields of a call's result: those of its composite type, of its column definition list, or else of the base
+// record.
 func shape(c *function.Call, fields []types.Field) ([]types.Field, error) {
 	if t := c.Return.Root(); len(t.Fields) > 0 {
 		return t.Fields, nil

@@ -40,7 +40,7 @@ func (w Writer) zone() *datetime.Zone {
 	return datetime.UTC
 }
 
-// Structured tells arrays and records, which are set off by line breaks.
+// Structured reports whether a type is an array or a record, whose values are separated by line breaks.
 func Structured(t *types.Type) bool {
 	t = t.Root()
 	return t.IsArray() || t.OID == types.OIDRecord || t.Kind == types.Composite
@@ -105,7 +105,7 @@ func (w Writer) append(dst []byte, v *vector.Vector, i int, pretty bool) ([]byte
 // CastPolicy is implemented by the server's function.Routines. Without one, no cast that a user has written is called.
 type CastPolicy interface{ Trusts(*function.Func) bool }
 
-// cast is the function by which a type that is not the system's own is to become json, or nil.
+// cast returns the function that casts a user-defined type to json, or nil.
 func (w Writer) cast(t *types.Type) *function.Func {
 	t = t.Undomained()
 	if types.Builtin(t.OID) != nil || w.Env == nil || w.Env.Functions == nil {
