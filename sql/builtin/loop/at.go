@@ -13,7 +13,7 @@ func At[T any](v *vector.Vector, i int) T { return vector.Of[T](v)[v.Index(i)] }
 // Put writes row i's value of a layout other than bytes.
 func Put[T any](v *vector.Vector, i int, value T) { vector.Of[T](v)[i] = value }
 
-// AnyNull tells whether any argument is null in row i.
+// AnyNull reports whether any argument is null in row i.
 func AnyNull(args []*vector.Vector, i int) bool {
 	for _, a := range args {
 		if a.Null(i) {
@@ -54,7 +54,7 @@ func RangeError(name string) error {
 	return pgerr.New(pgerr.NumericValueOutOfRange, name+" out of range")
 }
 
-// Overflow and its kin are the errors of arithmetic.
+// Overflow and the following functions return the errors of arithmetic.
 func Overflow() error {
 	return pgerr.New(pgerr.NumericValueOutOfRange, "value out of range: overflow")
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // The functions below are Bob Jenkins' lookup3 as PostgreSQL sets it up, so that
-// hashtext() and its kin give the numbers that clients have stored.
+// hashtext() and the like give the numbers that clients have stored.
 
 const hashSeed = 0x9e3779b9 + 3923095
 

@@ -1,11 +1,10 @@
-// Package loop is what the packages of sql/builtin share: comparison kernels as
-// tight loops over vectors, and PostgreSQL's hash functions.
+// Package loop has the code that the packages of sql/builtin share: vectorized comparison kernels, and PostgreSQL's hash
+// functions.
 //
-// It exists because a comparison runs once a row of every scan: a loop here has
-// the operator outside, masks instead of branches for constants, and allocates
-// nothing.
+// A comparison runs for each row of a scan, so these loops select the operator outside the loop, handle constants by masks
+// instead of branches, and do not allocate.
 //
-// Invariant: a kernel made here writes only the rows of sel and never fails.
+// Invariant: a kernel built here writes only the rows in sel, and never fails.
 package loop
 
 import (
@@ -34,7 +33,7 @@ const (
 // Suffixes are the ends of the names that PostgreSQL gives comparison functions.
 var Suffixes = [...]string{EQ: "eq", NE: "ne", LT: "lt", LE: "le", GT: "gt", GE: "ge"}
 
-// Holds tells whether an operator holds for the outcome of a three-way comparison.
+// Holds reports whether an operator holds for the outcome of a three-way comparison.
 func (op Op) Holds(order int) bool {
 	switch op {
 	case EQ:
@@ -110,7 +109,7 @@ func Ints[A, B Integer](op Op) function.Impl {
 
 // Against compares the rows of sel with one number.
 func Against[A Integer](op Op, a []A, b int64, sel []int32, out []bool) {
-	// Whatever the operator, the numbers for which it is true lie in a row, or (not) all others do.
+	// For every operator, either the numbers that satisfy it form one interval, or (not) the others do.
 	low, high, not := b, b, op == NE
 	switch op {
 	case LE, GT:
@@ -245,7 +244,7 @@ func Sign(n int) int {
 	return 0
 }
 
-// Pick gives the greater or the smaller of two values (larger and smaller functions).
+// Pick returns the greater or the smaller of two values (larger and smaller functions).
 func Pick(greater bool, order Order) function.Impl {
 	return function.Impl{Eval: func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		ma, mb := args[0].Mask(), args[1].Mask()
@@ -273,7 +272,7 @@ func Bytewise(_ *function.Call, a *vector.Vector, i int, b *vector.Vector, j int
 	return vector.Compare(a, i, b, j)
 }
 
-// inline is the longest value that lies whole in a view.
+// inline is the maximum length of a value that is stored in a view itself.
 const inline = 12
 
 // BytesEqual is equality of byte strings.
