@@ -14,16 +14,16 @@ import (
 	"datapunk/types/xml"
 )
 
-// mapping is one call of table_to_xml or its kin: what it has to say, and how.
+// mapping is the state of one call of table_to_xml or a related function.
 type mapping struct {
 	c *function.Call
 	b strings.Builder
-	// nulls: columns that are null have an element too. forest: each row is an element of its own, and there is none around them.
+	// nulls includes an element for null columns. forest makes each row a top-level element, without an enclosing one.
 	nulls, forest bool
 	target        string // the namespace, or ""
 }
 
-// source is where rows come from: a query with the name of its table, or a cursor.
+// source is a source of rows: a query with its table's name, or a cursor.
 type source struct {
 	query, cursor string
 	count         int64
@@ -31,7 +31,7 @@ type source struct {
 	table         types.OID
 }
 
-// errEnough ends a query whose columns were all that was wanted.
+// errEnough stops a query when only its columns are needed.
 var errEnough = errors.New("markup: the columns are enough")
 
 func mappings(t function.Table) {
@@ -45,7 +45,7 @@ func mappings(t function.Table) {
 		for form, suffix := range forms {
 			t[name+suffix] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 				first := own
-				if form == 1 && name == "cursor" { // how many rows is no matter of the schema
+				if form == 1 && name == "cursor" { // the row count does not affect the schema
 					first--
 				}
 				m := &mapping{c: c, nulls: truth(args[first], i), forest: truth(args[first+1], i), target: args[first+2].String(i)}
@@ -118,7 +118,7 @@ func (m *mapping) open(name, schema string, outermost bool) {
 	m.b.WriteString(">\n")
 }
 
-// around writes an element, with a schema first, and what fn writes in it.
+// around writes an element that contains a schema, followed by what fn writes.
 func (m *mapping) around(name, schema string, outermost bool, fn func() error) error {
 	m.open(name, schema, outermost)
 	m.b.WriteByte('\n')
@@ -198,7 +198,7 @@ func (m *mapping) read(from source, check func([]types.Field) error, fn func([]*
 	return m.c.Env.Runner.Execute(from.query, check, fn)
 }
 
-// list asks the catalog for OIDs and names.
+// list runs a catalog query that returns OIDs and names.
 func (m *mapping) list(query string) (oids []types.OID, names []string, err error) {
 	err = m.c.Env.Runner.Select(query, func([]types.Field) error { return nil }, func(row []*vector.Vector, i int) error {
 		oids = append(oids, types.OID(vector.Of[int64](row[0])[row[0].Index(i)]))
@@ -208,7 +208,7 @@ func (m *mapping) list(query string) (oids []types.OID, names []string, err erro
 	return oids, names, err
 }
 
-// table is where the rows of a table come from.
+// table returns the source of a table's rows.
 func (m *mapping) table(oid types.OID) (source, error) {
 	_, names, err := m.list(fmt.Sprintf("SELECT oid, relname FROM pg_catalog.pg_class WHERE oid = %d", oid))
 	if err == nil && len(names) == 0 {
@@ -227,7 +227,7 @@ func (m *mapping) visible(schema types.OID) ([]types.OID, []string, error) {
 		"AND pg_catalog.has_table_privilege(oid, 'SELECT') ORDER BY relname", schema))
 }
 
-// schemas are those of the database but for the system's.
+// schemas returns the database's schemas, except the system's.
 func (m *mapping) schemas() ([]types.OID, []string, error) {
 	return m.list("SELECT oid, nspname FROM pg_catalog.pg_namespace WHERE pg_catalog.has_schema_privilege(oid, 'USAGE') " +
 		"AND nspname !~ '^pg_' AND nspname <> 'information_schema' AND oid <> 'pg_datapunk'::regnamespace ORDER BY nspname")

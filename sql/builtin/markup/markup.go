@@ -1,5 +1,5 @@
-// Package markup is the kernels of the type xml: the manual's section 9.15, but for what has a syntax of its own
-// (sql/eval), and XMLTABLE (executor/scan).
+// Package markup implements the XML functions (PostgreSQL manual, 9.15). The constructs with special syntax are in sql/eval,
+// and XMLTABLE is in executor/scan.
 package markup
 
 import (
@@ -68,7 +68,7 @@ type collector struct {
 	bytes  int
 }
 
-// Grow makes room.
+// Grow implements function.Aggregator.
 func (a *collector) Grow(n int) {
 	for len(a.groups) < n {
 		a.groups = append(a.groups, nil)
@@ -87,7 +87,7 @@ func (a *collector) Add(groups []int32, args []*vector.Vector, sel []int32) erro
 	return nil
 }
 
-// Merge puts a group of another behind one.
+// Merge implements function.Aggregator.
 func (a *collector) Merge(other function.Aggregator, from, to int) error {
 	b := other.(*collector)
 	a.groups[to] = append(a.groups[to], b.groups[from]...)
@@ -112,5 +112,5 @@ func (a *collector) Result(first, n int, out *vector.Vector) error {
 // Collected implements function.Collector.
 func (a *collector) Collected() int { return a.Size() }
 
-// Size is what the values take.
+// Size implements function.Aggregator.
 func (a *collector) Size() int { return a.bytes + len(a.groups)*24 }

@@ -31,7 +31,7 @@ func paths(t function.Table) {
 		return err
 	}
 	t["xpath"], t["xpath_exists"], t["xmlexists"] = named(list, ""), named(exists, ""), named(exists, "")
-	// Those without namespaces PostgreSQL has in SQL, and errors say so.
+	// PostgreSQL defines the forms without namespaces in SQL, which shows in their errors.
 	t["xpath(text,xml)"], t["xpath_exists(text,xml)"] = named(list, "xpath"), named(exists, "xpath_exists")
 }
 
@@ -88,7 +88,7 @@ func find(c *function.Call, args []*vector.Vector, i int) (xpath.Value, error) {
 	return v, err
 }
 
-// markupOf is what a path found as values of the type xml.
+// markupOf converts the result of a path to xml values.
 func markupOf(v xpath.Value, ctx *format.Context) (values *vector.Vector, n int) {
 	if v.Kind == xpath.Nodes {
 		out := vector.New(types.XML, len(v.Nodes))

@@ -21,7 +21,7 @@ func qualified(parts ...string) string {
 	return strings.Join(parts, ".")
 }
 
-// document writes an XML Schema with what fn writes in it.
+// document writes an XML Schema that contains what fn writes.
 func (m *mapping) document(fn func() error) error {
 	m.printf("<xsd:schema\n    xmlns:xsd=\"%s\"", schemas)
 	if m.target != "" {
@@ -33,7 +33,7 @@ func (m *mapping) document(fn func() error) error {
 	return err
 }
 
-// columns are those of a table, query or cursor.
+// columns returns the columns of a table, query or cursor.
 func (m *mapping) columns(from source) ([]types.Field, error) {
 	var list []types.Field
 	if from.table == 0 {
@@ -179,7 +179,7 @@ func (m *mapping) databaseSchema() error {
 	})
 }
 
-// standard are the types that SQL/XML has names for. Those with a length or precision have it behind the name.
+// standard has the SQL/XML names of types. A length or precision is appended to the name.
 var standard = map[types.OID]string{types.OIDBPChar: "CHAR", types.OIDVarchar: "VARCHAR", types.OIDNumeric: "NUMERIC", types.OIDInt4: "INTEGER",
 	types.OIDInt2: "SMALLINT", types.OIDInt8: "BIGINT", types.OIDFloat4: "REAL", types.OIDFloat8: "DOUBLE", types.OIDBool: "BOOLEAN",
 	types.OIDTime: "TIME", types.OIDTimetz: "TIME_WTZ", types.OIDTimestamp: "TIMESTAMP", types.OIDTimestamptz: "TIMESTAMP_WTZ",
@@ -208,7 +208,7 @@ func (m *mapping) typeName(t *types.Type, mod int32) string {
 	return name
 }
 
-// types describes each type of some columns once, and those of which domains are.
+// types writes the definition of each column type once, including the base types of domains.
 func (m *mapping) types(columns []types.Field) {
 	var list []*types.Type
 	add := func(t *types.Type) {
