@@ -6,10 +6,8 @@ import (
 	"datapunk/internal/fmath"
 )
 
-// The elementary functions here compute in pairs of floats (about 106 bits) and
-// round once, so that the last digit is that of the true value, which the C library
-// under PostgreSQL gives nearly always. Go's own functions are off by one digit more
-// often.
+// The elementary functions here use double-double arithmetic (about 106 bits) and round once. Their results are thus correctly
+// rounded, as those of PostgreSQL's C library nearly always are. Go's own functions are off in the last digit more often.
 
 // double is a number as high + low, low being at most half a digit of high.
 type double struct{ high, low float64 }
@@ -66,7 +64,7 @@ func (p double) sqrt() double {
 	return twoSum(a, rest.high*x/2)
 }
 
-// series is the coefficients of powers of a small number. The first ones stand before what counts most and have two floats.
+// series has the coefficients of a power series in a small number. The leading ones contribute most, and are double-doubles.
 type series struct {
 	first []double
 	rest  []float64
@@ -116,7 +114,7 @@ func expPair(p double) (double, int) {
 	return sum.add(double{1, 0}), int(k)
 }
 
-// expTail tells whether an exponent is far outside of the range of floats.
+// expTail reports whether an exponent is far outside of the range of floats.
 func expTail(x float64) bool { return !(x > -800 && x < 800) }
 
 func expOf(x float64) float64 {
@@ -248,7 +246,7 @@ func atanPair(y, x double) double {
 	return double{a, 0}.add(d)
 }
 
-// moderate tells numbers whose squares are floats.
+// moderate reports whether the square of x neither overflows nor underflows.
 func moderate(x float64) bool { return math.Abs(x) < 1e150 && math.Abs(x) > 1e-140 }
 
 func atan(x float64) float64 {

@@ -79,7 +79,7 @@ func checked(r float64, operands ...float64) (float64, error) {
 
 func isInf[T float](f T) bool { return f-f != 0 && f == f }
 
-// floatPair adds what two types of float have: comparison and arithmetic.
+// floatPair adds the comparison and arithmetic operators for two float types.
 func floatPair[A, B, R float](t function.Table, prefix string) {
 	for op, suffix := range loop.Suffixes {
 		t[prefix+suffix] = loop.Floats[A, B](loop.Op(op))

@@ -70,7 +70,7 @@ func intOrder[A, B integer](_ *function.Call, a *vector.Vector, i int, b *vector
 	return 0
 }
 
-// pair adds what two types of integer have: comparison and arithmetic.
+// pair adds the comparison and arithmetic operators for two integer types.
 func pair[A, B, R integer](t function.Table, prefix string, width byte) {
 	for op, suffix := range loop.Suffixes {
 		t[prefix+suffix] = loop.Ints[A, B](loop.Op(op))
@@ -144,7 +144,7 @@ func multiplied(x, y int64) (int64, bool) { return x * y, int64(int32(x)) == x &
 func divided(x, y int64) (int64, bool)   { return x / max(y, 1), y > 0 }
 func remainder(x, y int64) (int64, bool) { return x % max(y, 1), y > 0 }
 
-// single adds what one type of integer has.
+// single adds the functions of one integer type.
 func single[T integer](t function.Table, prefix string, width byte) {
 	name := names[width]
 	negate := func(a T) (T, error) {

@@ -1,11 +1,9 @@
-// Package math is the kernels of numbers: comparison, arithmetic, casts and the
-// functions of the manual's section 9.3.
+// Package math implements comparison, arithmetic and casts for the numeric types, and the mathematical functions (PostgreSQL
+// manual, 9.3).
 //
-// It exists so that the loops over whole columns are in one place: comparison and
-// arithmetic of integers and floats run over vectors without a call or an
-// allocation for each row.
+// Comparison and arithmetic on integers and floats run over whole vectors, without a call or an allocation for each row.
 //
-// Invariant: a kernel that meets an error has written the rows before it.
+// Invariant: a kernel that fails at a row has written all rows before it.
 package math
 
 import "datapunk/sql/function"

@@ -9,10 +9,10 @@ import (
 	"datapunk/types/numeric"
 )
 
-// cents is how many units of money cash_words takes for a dollar, in any locale.
+// cents is the number of units in a dollar for cash_words, in any locale.
 const cents = 100
 
-// moneyScale is how many units of money make one of its integers and numerics under lc_monetary.
+// moneyScale returns the number of smallest units in one unit of the currency, under lc_monetary.
 func moneyScale(c *function.Call) int64 { return int64(math.Pow10(c.Env.Format.Money().Digits)) }
 
 func moneyRange() error { return loop.RangeError("money") }
@@ -122,7 +122,7 @@ var (
 	powers = []string{" quadrillion ", " trillion ", " billion ", " million ", " thousand ", ""}
 )
 
-// numberWords is a number below 1000 in words; "and" stands only before what is below 20.
+// numberWords spells out a number below 1000. "and" precedes only a remainder below 20.
 func numberWords(n uint64) string {
 	var words []string
 	if n >= 100 {

@@ -11,8 +11,8 @@ import (
 // A column of numerics that is held as integers of one scale stays so when it is rounded, and one of integers becomes so when it is
 // cast. The sums, groups and comparisons that follow then go the quick way too.
 
-// columnKernel computes the rows of sel from a scaled column. second is the constant integer that the function takes besides, or 0.
-// False says that something does not fit, and that nothing counts of what was written.
+// columnKernel computes the rows of sel from a scaled column. second is the function's constant integer argument, or 0. It
+// returns false on overflow, and its output is then invalid.
 type columnKernel func(in numbers, second int32, sel []int32, out *vector.Vector) bool
 
 // scaledFirst has some functions of the table try a kernel for scaled columns first.
@@ -44,11 +44,11 @@ func scaledFirst(t function.Table) {
 	t["int8_numeric"] = fromInteger[int64](t["int8_numeric"])
 }
 
-// direction is where a number goes that loses digits.
+// direction is a rounding mode.
 type direction uint8
 
 const (
-	nearest direction = iota // a half goes away from zero
+	nearest direction = iota // ties round away from zero
 	inward
 	upward
 	downward
@@ -66,7 +66,7 @@ func (d direction) cut(x, by int64) int64 {
 	return q
 }
 
-// toScale gives numbers so many digits behind the point.
+// toScale returns a kernel that rounds numbers to a scale.
 func toScale(d direction) columnKernel {
 	return func(in numbers, scale int32, sel []int32, out *vector.Vector) bool {
 		return rescale(in, int(scale), d, math.MaxInt64, sel, out)

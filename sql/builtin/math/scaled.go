@@ -10,15 +10,15 @@ import (
 	"datapunk/types/vector"
 )
 
-// numbers is one side of an operation on numeric columns that are held scaled, or a constant.
+// numbers is an operand of scaled numeric arithmetic: a column or a constant.
 type numbers struct {
 	values []int64
 	mask   int
 	scale  int
 }
 
-// scaledKernel computes the rows of sel; false says that a result does not fit, or an operand
-// does not at the common scale, and that nothing counts of what was written.
+// scaledKernel computes the rows of sel. It returns false if a result, or an operand at the common scale, overflows. Its output
+// is then invalid.
 type scaledKernel func(a, b numbers, sel []int32, out *vector.Vector) bool
 
 // tryScaled tries a kernel for scaled numbers first, where a column is held so.
@@ -93,7 +93,7 @@ func operand(v *vector.Vector) (numbers, bool) {
 	return numbers{values, -1, scale}, ok
 }
 
-// align gives the factors that bring two operands to their common scale, and the largest values
+// align returns the factors that bring two operands to their common scale, and the largest values
 // that bear them.
 func align(a, b numbers) (scale int, fa, fb, la, lb int64, ok bool) {
 	scale = max(a.scale, b.scale)
