@@ -19,7 +19,7 @@ func macs(t function.Table) {
 		t[name+"_and"] = function.Map2(func(a, b []byte) []byte { return each(a, func(k int, x byte) byte { return x & b[k] }) })
 		t[name+"_or"] = function.Map2(func(a, b []byte) []byte { return each(a, func(k int, x byte) byte { return x | b[k] }) })
 		t[name+"_trunc"] = function.Map1(func(m []byte) []byte {
-			const maker = 3 // the bytes that name who made the device
+			const maker = 3 // the bytes that identify the manufacturer
 			return each(m, func(k int, x byte) byte {
 				if k < maker {
 					return x

@@ -1,5 +1,4 @@
-// Package network is the kernels of inet, cidr, macaddr and macaddr8: the manual's
-// section 9.12 and their casts.
+// Package network implements the functions, operators and casts of inet, cidr, macaddr and macaddr8 (PostgreSQL manual, 9.12).
 package network
 
 import (
