@@ -1,6 +1,5 @@
-// Package order is the comparison operators of the types without a loop of their
-// own: arrays, records, jsonb, row and transaction numbers and so on, by the one
-// order that sorting, hashing and keys share (types/kernel).
+// Package order implements the comparison operators of the types that have no specialized loop, such as arrays, records, jsonb,
+// tid and transaction IDs. It uses the order that sorting, hashing and keys share (types/kernel).
 //
 // Invariant: an operator here agrees with kernel.Comparer of its type.
 package order
@@ -21,7 +20,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Table lists the kernels, but for those that the given tables have.
+// Table returns the kernels, except those that the given tables already have.
 func Table(own ...function.Table) function.Table {
 	t := function.Table{}
 	numbers(t)
@@ -142,8 +141,8 @@ func typeByOID(c *function.Call, oid types.OID) *types.Type {
 	return c.Env.Names.TypeByOID(oid)
 }
 
-// compareRecords orders records field by field, nulls last; only records of like
-// fields have an order. need is what the fields' types must have.
+// compareRecords orders records field by field, with nulls last. Their fields must have the same types. need names the
+// operation that those types must support.
 func compareRecords(c *function.Call, need string, a, b []byte) (int, error) {
 	first, last := types.Record, types.Record
 	if n := len(c.Args); n > 0 { // an aggregate has one
