@@ -26,14 +26,14 @@ type gathered struct {
 	size      int
 }
 
-// group is one group's ranges: for a union as they come, up to limit of them.
+// group has the ranges of one group. For a union they are collected unmerged, up to limit.
 type group struct {
 	some  bool
 	list  []ranges.Range
 	limit int
 }
 
-// firstLimit is how many ranges are kept before they are joined.
+// firstLimit is the number of ranges at which they are first merged.
 const firstLimit = 64
 
 func (a *gathered) Grow(n int) {

@@ -9,7 +9,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// places are the operators that tell how two values lie to each other.
+// places adds the operators that compare the positions of two values.
 func places(t function.Table) {
 	// Of whole ranges only the ends count, and so for multiranges.
 	ends := func(holds single) function.Impl {
@@ -70,7 +70,7 @@ func lists(one single, holds func(k *ranges.Kind, a, b []ranges.Range) bool) fun
 	})
 }
 
-// within tells whether each of b's ranges lies in one of a's.
+// within reports whether each of b's ranges lies in one of a's.
 func within(k *ranges.Kind, a, b []ranges.Range) bool {
 	for _, r := range b {
 		for len(a) > 0 && k.Before(a[0], r) {
@@ -83,7 +83,7 @@ func within(k *ranges.Kind, a, b []ranges.Range) bool {
 	return true
 }
 
-// has tells whether a value lies in the ranges of argument place.
+// has reports whether a value lies in the ranges of argument place.
 func has(place int) function.Impl {
 	return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 		s := at(c, args[place].Type)
@@ -102,7 +102,7 @@ func has(place int) function.Impl {
 	})
 }
 
-// distances are how far two bounds are from each other, as indexes on ranges ask.
+// distances adds the subtype difference functions, which indexes on ranges use.
 func distances(t function.Table) {
 	t["int4range_subdiff"] = function.Map2(func(a, b int32) float64 { return float64(a) - float64(b) })
 	t["int8range_subdiff"] = function.Map2(func(a, b int64) float64 { return float64(a) - float64(b) })

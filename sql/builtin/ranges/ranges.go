@@ -1,7 +1,7 @@
-// Package ranges is the kernels of ranges and multiranges: the manual's section 9.20.
+// Package ranges implements the range and multirange functions and operators (PostgreSQL manual, 9.20).
 //
-// Where PostgreSQL has a function for each pairing of ranges and multiranges there is one
-// kernel here, which sees a range as a multirange of one.
+// Where PostgreSQL has a function for each combination of ranges and multiranges, one kernel serves them all. It treats a range
+// as a multirange with one member.
 package ranges
 
 import (
@@ -26,15 +26,14 @@ func Table() function.Table {
 	return t
 }
 
-// site is what a call site prepares: what its ranges are compared by, and room for those of
-// one row.
+// site is the state of a call site: the Kind of its ranges, and buffers for one row.
 type site struct {
 	*ranges.Kind
 	room   [2]vector.Vector
 	buffer []byte
 }
 
-// at gives the call's site; t is a range or multirange type of the call.
+// at returns the call's site; t is a range or multirange type of the call.
 func at(c *function.Call, t *types.Type) *site {
 	s, ok := c.State.(*site)
 	if !ok {
@@ -53,8 +52,7 @@ func parts(k *ranges.Kind, v *vector.Vector, i int) ([]ranges.Range, error) {
 	return list, nil
 }
 
-// span reads argument n: a range, or what lies between the ends of a multirange. It is good
-// until the next row.
+// span decodes argument n: a range, or the hull of a multirange. The result is valid until the next row.
 func (s *site) span(args []*vector.Vector, n, i int) (ranges.Range, error) {
 	if isRange(args[n]) {
 		return s.DecodeTo(&s.room[n], args[n].Bytes(i))
@@ -75,7 +73,7 @@ func (s *site) put(out *vector.Vector, i int, list ...ranges.Range) {
 	out.SetBytes(i, s.buffer)
 }
 
-// makers are the constructors, and what goes from ranges to multiranges and back.
+// makers adds the constructors, and the conversions between ranges and multiranges.
 func makers(t function.Table) {
 	t["range_constructor2"], t["range_constructor3"] = function.Row(construct), function.Row(construct)
 	t["multirange_constructor0"] = function.Row(func(c *function.Call, _ []*vector.Vector, i int, out *vector.Vector) error {
@@ -123,7 +121,7 @@ func (s *series) Next(out []*vector.Vector, max int) (int, error) {
 	return n, nil
 }
 
-// construct makes a range of two bounds, of which a null is none, and perhaps brackets.
+// construct builds a range from two bounds and optional brackets. A null bound is infinite.
 func construct(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 	lower, upper := ranges.Bound{Inclusive: true}, ranges.Bound{}
 	if len(args) > 2 {
@@ -174,7 +172,7 @@ func gather(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) 
 	return nil
 }
 
-// ends are the functions that tell about one range.
+// ends adds the functions that inspect one range.
 func ends(t function.Table) {
 	bound := func(upper bool) function.Impl {
 		return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
