@@ -10,7 +10,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// accessMethods has what index access methods can do (manual, 9.26: pg_indexam_has_property and its kin).
+// accessMethods adds the index property functions, such as pg_indexam_has_property (PostgreSQL manual, 9.26).
 func accessMethods(t function.Table) {
 	t["pg_indexam_has_property"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (bool, bool, error) {
 		m, err := indexMethod(c, oid(args[0], i))
@@ -30,7 +30,7 @@ func accessMethods(t function.Table) {
 		}
 		return phases[n-1], true, nil
 	})
-	method := func(c *function.Call, index *vector.Vector, i int) (*access.Method, error) { // nil of what is no index
+	method := func(c *function.Call, index *vector.Vector, i int) (*access.Method, error) { // nil if the relation is not an index
 		am, _, err := lookup(c, "SELECT relam::int8 FROM pg_catalog.pg_class WHERE oid = $1 AND relkind IN ('i', 'I')", oidParam(oid(index, i)))
 		if err != nil {
 			return nil, err

@@ -21,7 +21,7 @@ var aclNames = map[byte]string{'a': "INSERT", 'r': "SELECT", 'w': "UPDATE", 'd':
 	't': "TRIGGER", 'X': "EXECUTE", 'U': "USAGE", 'C': "CREATE", 'T': "TEMPORARY", 'c': "CONNECT", 's': "SET", 'A': "ALTER SYSTEM",
 	'm': "MAINTAIN"}
 
-// aclEntry is one aclitem taken apart: grantee=privileges/grantor.
+// aclEntry is a parsed aclitem: grantee=privileges/grantor.
 type aclEntry struct {
 	grantee, grantor types.OID
 	rights           string // letters
@@ -182,7 +182,7 @@ func covers(have, want string) bool {
 	return true
 }
 
-// explode gives each right of each aclitem as a row.
+// explode returns each right of each aclitem as a row.
 func explode(c *function.Call, args []*vector.Vector) (function.Rows, error) {
 	a, err := array.Decode(args[0].Bytes(0), types.Aclitem)
 	if err != nil {

@@ -6,8 +6,8 @@ import (
 	"datapunk/types/charset"
 )
 
-// asciiTables are what to_ascii makes of the bytes from 0x80 on, by encoding: those that UTF-8 texts
-// have, which it takes for characters of the encoding one by one.
+// asciiTables has, for each encoding, the results of to_ascii for the bytes from 0x80 on. to_ascii reads each byte of a UTF-8
+// text as a character of that encoding.
 var asciiTables = map[string]string{
 	"LATIN1":  `                                  cL Y  "Ca  -R     'u .,         AAAAACEEEEIIII NOOOOOxOUUUUYTBaaaaaaaceeeeiiii nooo           `,
 	"LATIN2":  `                                 A L LS "SSTZ-ZZ a,l'ls ,sstz"zz  AAALCCCEEEEIIDDNNOOOOxRUUUUYTBraaaalccceeeeiiddnnoo           `,

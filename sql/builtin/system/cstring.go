@@ -10,8 +10,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// readers are the functions that read a value from its text (manual 38.13): those of the
-// second list under a type modifier, their third argument.
+// readers lists the type input functions (PostgreSQL manual, 38.13). Those in the second list take a type modifier as their
+// third argument.
 const (
 	readers = `aclitemin boolin box_in byteain cash_in charin cidin cidr_in circle_in date_in float4in float8in
 inet_in int2in int2vectorin int4in int8in json_in jsonb_in jsonpath_in line_in lseg_in macaddr8_in

@@ -7,7 +7,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// elsewhere are functions that a statement cannot call: what they are for calls them.
+// elsewhere adds the functions that only the system may call. Calling one from SQL is an error.
 func elsewhere(t function.Table) {
 	refuse := func(code pgerr.Code, text string) function.Impl {
 		return void(func(*function.Call, []*vector.Vector, int) error { return pgerr.New(code, text) })

@@ -2,6 +2,5 @@ package system
 
 import "datapunk/sql/function"
 
-// Rows gives rows to the caller of an extension's function, as those of the functions here: a value is put as its column's layout
-// wants it.
+// Rows returns a result set for an extension's function. Each value is converted to its column's layout.
 func Rows(c *function.Call, list [][]any) function.Rows { return rows(c, list) }

@@ -11,7 +11,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// missing tells whether the last of n arguments allows a file not to be there, as it is.
+// missing reports whether the last of n arguments allows a file not to be there, as it is.
 func missing(args []*vector.Vector, i, n int, err error) bool {
 	return err != nil && len(args) == n && loop.At[bool](args[n-1], i) && pgerr.Of(err).Code == pgerr.UndefinedFile
 }

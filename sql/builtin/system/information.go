@@ -15,8 +15,8 @@ import (
 // The typmods of sized types are by a header more than the size.
 const sizeHeader = 4
 
-// measure is a function of a type and its modifier: what information_schema.columns
-// shows of it, for clients that ask for it themselves.
+// measure builds a helper function of information_schema.columns, which takes a type and its modifier. Some clients call these
+// directly.
 func measure(f func(typ types.OID, mod int32) (int32, bool)) function.Impl {
 	return maybe(func(_ *function.Call, args []*vector.Vector, i int) (int32, bool, error) {
 		n, ok := f(oid(args[0], i), loop.At[int32](args[1], i))

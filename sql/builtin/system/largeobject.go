@@ -53,9 +53,9 @@ func largeObjects(t function.Table) {
 	whole(t)
 }
 
-// places are the functions that seek and truncate, for 32 and 64 bits.
+// places adds the 32-bit and 64-bit functions that seek and truncate.
 func places(t function.Table) {
-	// narrow is a place as 32 bits.
+	// narrow converts an offset to 32 bits.
 	narrow := func(name string, descriptor int32, at int64, err error) (int32, error) {
 		if err == nil && at > math.MaxInt32 {
 			err = pgerr.Newf(pgerr.NumericValueOutOfRange, "%s result out of range for large-object descriptor %d", name, descriptor)
@@ -86,7 +86,7 @@ func places(t function.Table) {
 
 // whole are the functions that need no descriptor.
 func whole(t function.Table) {
-	// at opens an object at a place.
+	// at opens an object at an offset.
 	at := func(c *function.Call, oid, offset int64, mode int32, use func(descriptor int32) error) error {
 		descriptor, err := c.Env.Large.Open(types.OID(oid), mode)
 		if err != nil {

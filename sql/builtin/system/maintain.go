@@ -30,7 +30,7 @@ func isRange(c *function.Call, args []*vector.Vector, i int) error {
 	return isIndex(c, args[0], i, "brin", "BRIN")
 }
 
-// isIndex refuses what is no index of an access method.
+// isIndex returns an error unless a relation is an index of the given access method.
 func isIndex(c *function.Call, index *vector.Vector, i int, method, title string) error {
 	name, found := "", ""
 	err := c.Env.Runner.Query("SELECT relname::text, coalesce(amname::text, '') FROM pg_catalog.pg_class c LEFT JOIN pg_catalog.pg_am a ON a.oid = relam AND relkind IN ('i', 'I') WHERE c.oid = $1",

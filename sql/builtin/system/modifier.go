@@ -11,12 +11,12 @@ import (
 	"datapunk/types/vector"
 )
 
-// modifiers are the functions by which types read and write their modifiers (pg_type.typmodin and typmodout).
+// modifiers adds the type modifier I/O functions (pg_type.typmodin and typmodout).
 func modifiers(t function.Table) {
 	for _, of := range []struct {
 		name string
 		t    *types.Type
-		word string // what the type's name begins with
+		word string // the first word of the type's name
 	}{{"bpchar", types.BPChar, "character"}, {"varchar", types.Varchar, "character varying"}, {"numeric", types.NumericType, "numeric"},
 		{"bit", types.Bit, "bit"}, {"varbit", types.Varbit, "bit varying"}, {"interval", types.IntervalType, "interval"},
 		{"time", types.Time, "time"}, {"timetz", types.Timetz, "time"}, {"timestamp", types.Timestamp, "timestamp"}, {"timestamptz", types.Timestamptz, "timestamp"}} {

@@ -12,7 +12,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// hashKey is that of the table which a call of satisfies_hash_partition has asked for last.
+// hashKey caches the partition key of the last table passed to satisfies_hash_partition.
 type hashKey struct {
 	table  types.OID
 	types  []*types.Type

@@ -92,7 +92,7 @@ func wanted(text string, valid []string, option string) ([]string, error) {
 	return list, nil
 }
 
-// has tells whether the role has any of the privileges; found is false for an
+// has reports whether the role has any of the privileges; found is false for an
 // object that is not there.
 func has(c *function.Call, who types.OID, class string, object types.OID, column int16, list []string) (result, found bool, err error) {
 	for _, p := range list {
@@ -200,7 +200,7 @@ func privileges(t function.Table) {
 	}
 }
 
-// object reads an object given by number or name.
+// object resolves an object argument, which is an OID or a name.
 func object(c *function.Call, k class, v *vector.Vector, i int) (types.OID, error) {
 	if v.Phys() == types.Int64 {
 		return oid(v, i), nil
@@ -208,7 +208,7 @@ func object(c *function.Call, k class, v *vector.Vector, i int) (types.OID, erro
 	return k.find(c, v.String(i))
 }
 
-// attribute reads a column given by number or name; ok is false where there is none.
+// attribute resolves a column argument, which is a number or a name. ok is false if there is no such column.
 func attribute(c *function.Call, relation types.OID, v *vector.Vector, i int) (n int16, ok bool, err error) {
 	if v.Phys() == types.Int16 {
 		return loop.At[int16](v, i), true, nil

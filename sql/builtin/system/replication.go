@@ -11,7 +11,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// The functions of the stream, of slots, origins and subscriptions. The session knows what they do (function.Replication).
+// The functions for the change stream, slots, origins and subscriptions. The session implements them (function.Replication).
 const (
 	replicationRows = `pg_current_wal_lsn pg_current_wal_insert_lsn pg_current_wal_flush_lsn pg_switch_wal pg_walfile_name pg_walfile_name_offset
 		pg_promote pg_last_wal_receive_lsn pg_last_wal_replay_lsn pg_last_xact_replay_timestamp
@@ -77,7 +77,7 @@ func replicate(c *function.Call, source string, args []*vector.Vector, i int) ([
 	return c.Env.Replication.Call(source, values)
 }
 
-// putRow writes the result of a function: its one value, or a record of those of its OUT parameters.
+// putRow writes a function's result: a single value, or a record of its OUT parameters.
 func putRow(c *function.Call, out *vector.Vector, i int, row []any) {
 	var cols []*vector.Vector
 	for k, m := range c.Func.Modes {

@@ -83,7 +83,7 @@ func shownFunction(c *function.Call, oid types.OID) *function.Func {
 	return c.Env.Functions.Func(oid)
 }
 
-// arguments prints parameters; table asks for those of RETURNS TABLE alone.
+// arguments prints a function's parameters. If table is set, it prints only those of RETURNS TABLE.
 func arguments(c *function.Call, fn *function.Func, table, defaults bool) string {
 	list := fn.AllArgs
 	if list == nil {
@@ -158,7 +158,7 @@ func defaultText(c *function.Call, fn *function.Func, i int) (string, error) {
 	return text, err
 }
 
-// result prints what a function returns.
+// result prints a function's result type.
 func result(c *function.Call, fn *function.Func) string {
 	if strings.ContainsRune(fn.Modes, 't') {
 		return "TABLE(" + arguments(c, fn, true, false) + ")"
@@ -170,7 +170,7 @@ func result(c *function.Call, fn *function.Func) string {
 	return text
 }
 
-// languages are those that functions are written in.
+// languages has the names of the built-in languages.
 var languages = map[types.OID]string{12: "internal", 13: "c", 14: "sql", 13563: "plpgsql"}
 
 // functionDefinition is CREATE FUNCTION.
@@ -228,7 +228,7 @@ func functionDefinition(c *function.Call, fn *function.Func) (string, error) {
 	for _, s := range fn.Config {
 		name, value, _ := strings.Cut(s, "=")
 		parts := []string{value}
-		if format.NamesSetting(name) { // whose value is a list of names
+		if format.NamesSetting(name) { // its value is a list of names
 			parts = format.SplitNames(value)
 		}
 		for i, p := range parts {

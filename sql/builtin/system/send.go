@@ -8,8 +8,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// senders are the functions that give a value as it goes over the wire in binary
-// format (manual 38.13).
+// senders lists the types' binary output functions (PostgreSQL manual, 38.13).
 const senders = `anyarray_send anycompatiblearray_send array_send bit_send boolsend box_send bpcharsend byteasend
 cash_send charsend cidr_send cidsend circle_send date_send enum_send float4send float8send inet_send
 int2send int2vectorsend int4send int8send interval_send json_send jsonb_send jsonpath_send line_send lseg_send

@@ -29,7 +29,7 @@ func settings(t function.Table) {
 	})
 }
 
-// setConfig is set_config(name, value, local); a null value stands for DEFAULT.
+// setConfig implements set_config(name, value, local). A null value means DEFAULT.
 func setConfig(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
 	if args[0].Null(i) {
 		return "", false, pgerr.New(pgerr.NullValueNotAllowed, "SET requires parameter name")

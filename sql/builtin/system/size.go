@@ -14,8 +14,7 @@ import (
 
 func number(n int64) string { return strconv.FormatInt(n, 10) }
 
-// unit is one of pg_size_pretty; a size below limit is shown in it, halves rounded
-// up if round.
+// unit is a unit of pg_size_pretty. A size below limit is shown in it, with halves rounded up if round is set.
 type unit struct {
 	name  string
 	limit int64
@@ -26,7 +25,7 @@ type unit struct {
 var units = []unit{{"bytes", 10 * 1024, false, 0}, {"kB", 20*1024 - 1, true, 10}, {"MB", 20*1024 - 1, true, 20},
 	{"GB", 20*1024 - 1, true, 30}, {"TB", 20*1024 - 1, true, 40}, {"PB", 20*1024 - 1, true, 50}}
 
-// shift is by how many bits the next unit divides: one less where it rounds.
+// shift returns the number of bits to shift for the next unit, which is one less if that rounds.
 func shift(k int) uint {
 	bits := units[k+1].bits - units[k].bits
 	if units[k+1].round {
@@ -207,7 +206,7 @@ func sizes(t function.Table) {
 	})
 }
 
-// columnSize is how many bytes PostgreSQL keeps a value in.
+// columnSize returns the size of a value in PostgreSQL's storage.
 func columnSize(v *vector.Vector, i int) int32 {
 	t := v.Type.Root()
 	if t.Len > 0 {

@@ -10,8 +10,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// snapshots are the functions on which transactions a statement sees. Those of the older names,
-// txid_*, are the same kernels.
+// snapshots adds the snapshot functions. The older txid_* functions share their kernels.
 func snapshots(t function.Table) {
 	t["pg_current_snapshot"] = function.Map0C(func(c *function.Call) ([]byte, error) {
 		s, err := c.Env.Routines.Snapshot()

@@ -113,13 +113,13 @@ func putNumber(v *vector.Vector, i int, n int64) {
 	}
 }
 
-// listed are the functions whose rows the session knows.
+// listed names the set-returning functions whose rows the session supplies.
 var listed = []string{"pg_partition_tree", "pg_partition_ancestors", "pg_stat_get_activity", "pg_lock_status", "pg_cursor", "pg_prepared_statement", "show_all_settings", "show_all_file_settings", "pg_hba_file_rules", "pg_ident_file_mappings",
 	"pg_available_extensions", "pg_available_extension_versions", "pg_config", "pg_stat_get_backend_idset", "pg_stat_get_slru",
 	"pg_listening_channels", "pg_prepared_xact", "pg_extension_update_paths", "pg_get_catalog_foreign_keys", "pg_tablespace_databases",
 	"pg_event_trigger_ddl_commands", "pg_event_trigger_dropped_objects", "pg_get_publication_tables", "pg_stat_get_progress_info"}
 
-// Listed makes the function of a name whose rows the session knows.
+// Listed returns the kernel of a set-returning function whose rows the session supplies.
 func Listed(source string) function.Impl {
 	return function.Impl{Set: func(c *function.Call, args []*vector.Vector) (function.Rows, error) {
 		var arg any

@@ -11,8 +11,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// The pg_stat_get_* functions, by what they return. What nothing counts is 0, or null
-// for a time, as in PostgreSQL with the counters off.
+// The pg_stat_get_* functions, by result type. A counter that is not maintained is 0, or null for a time, as in PostgreSQL with
+// tracking off.
 const (
 	relationCounters = `numscans tuples_returned tuples_fetched tuples_inserted tuples_updated tuples_deleted tuples_hot_updated
 		live_tuples dead_tuples mod_since_analyze ins_since_vacuum blocks_fetched blocks_hit vacuum_count autovacuum_count analyze_count
@@ -26,11 +26,11 @@ const (
 		bgwriter_maxwritten_clean buf_written_backend buf_fsync_backend buf_alloc`
 	times = `last_vacuum_time last_autovacuum_time last_analyze_time last_autoanalyze_time db_checksum_last_failure db_stat_reset_time
 		bgwriter_stat_reset_time snapshot_timestamp`
-	// spans of time are given in µs and shown in ms.
+	// spans are durations, which are counted in µs and shown in ms.
 	spans = `db_blk_read_time db_blk_write_time db_session_time db_active_time db_idle_in_transaction_time checkpoint_write_time checkpoint_sync_time`
 )
 
-// counted is what a counter is asked for; those of the server have no argument.
+// counted returns the object whose counter is requested. Server-wide counters have no argument.
 func counted(args []*vector.Vector, i int) types.OID {
 	if len(args) == 0 {
 		return 0
@@ -130,7 +130,7 @@ func statistics(t function.Table) {
 	})
 }
 
-// Told makes the function of a name that gives one row, which the session knows.
+// Told returns the kernel of a function whose single row the session supplies.
 func Told(name string, columns ...*types.Type) function.Impl {
 	return function.Row(func(c *function.Call, _ []*vector.Vector, i int, out *vector.Vector) error {
 		list, err := c.Env.State.List(name, nil)
@@ -147,8 +147,7 @@ func Told(name string, columns ...*types.Type) function.Impl {
 	})
 }
 
-// empty are the set-returning functions about what does not exist here: files,
-// standbys, TOAST.
+// empty lists the set-returning functions for features that do not exist here. They return no rows.
 const empty = `pg_stat_get_wal_receiver
 	pg_get_shmem_allocations pg_get_backend_memory_contexts pg_stat_get_recovery_prefetch
 	 pg_get_multixact_members pg_get_wal_resource_managers

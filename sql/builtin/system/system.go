@@ -1,12 +1,12 @@
-// Package system is the functions that ask the session and the server: the manual's
-// sections 9.17 (sequences), 9.26 (information), 9.27 (administration, advisory
-// locks) and what is left of 9.4 and 9.14 that asks the world.
+// Package system implements the functions that query or control the session and the server: sequences (PostgreSQL manual,
+// 9.17), system information (9.26), administration and advisory locks (9.27), and those of 9.4 and 9.14 that depend on the
+// environment.
 //
-// Everything comes through function.Env; a kernel here holds no state. Where Env has
-// no door of its own, a row of the system catalogs is asked for through Env.Runner.
+// The kernels have no state, and use only function.Env. Where that has no suitable interface, they query the system catalogs
+// through Env.Runner.
 //
-// Invariant: a function of an object that does not exist gives null or PostgreSQL's
-// error, never a made-up answer.
+// Invariant: for an object that does not exist, a function returns null or raises PostgreSQL's error. It never invents a
+// result.
 package system
 
 import (
@@ -101,7 +101,7 @@ func maybe[R any](f func(c *function.Call, args []*vector.Vector, i int) (R, boo
 // oid is row i's object number.
 func oid(v *vector.Vector, i int) types.OID { return types.OID(loop.At[int64](v, i)) }
 
-// lookup asks the catalogs for one number by one text or number.
+// lookup runs a catalog query with one parameter, and returns its single number.
 func lookup(c *function.Call, sql string, param *vector.Vector) (n int64, ok bool, err error) {
 	err = c.Env.Runner.Query(sql, []*vector.Vector{param}, func(row []*vector.Vector, i int) error {
 		if row[0].Null(i) {
@@ -251,7 +251,7 @@ func tempSchema(c *function.Call) int64 {
 	return 0
 }
 
-// blockedByAny tells whether a session waits for one of a list: PostgreSQL's isolation
+// blockedByAny reports whether a session waits for one of a list: PostgreSQL's isolation
 // tester asks it.
 func blockedByAny(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 	list, err := array.Decode(args[1].Bytes(i), types.Int4)

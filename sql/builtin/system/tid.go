@@ -11,8 +11,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// latest is currtid2, by which ODBC finds a row again that has been changed since it read the row's ctid.
-// Rows keep theirs here, so that it is the same if the table is that long.
+// latest implements currtid2, by which ODBC finds a row that was updated after it read the ctid. Here rows keep their ctid, so
+// it returns its argument if that is within the table.
 func latest(c *function.Call, args []*vector.Vector, i int) (int64, bool, error) {
 	relation, err := register("regclass")(c, args[0].String(i))
 	if err != nil {
@@ -22,7 +22,7 @@ func latest(c *function.Call, args []*vector.Vector, i int) (int64, bool, error)
 	return tid, true, present(c, relation, tid)
 }
 
-// present tells by an error why a relation has no row of a ctid.
+// present returns an error if a ctid is not valid for a relation.
 func present(c *function.Call, relation types.OID, tid int64) error {
 	var kind, name, schema string
 	err := c.Env.Runner.Query("SELECT relkind::text, relname::text, nspname::text FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace WHERE c.oid = $1",
@@ -77,7 +77,7 @@ func present(c *function.Call, relation types.OID, tid int64) error {
 	return nil
 }
 
-// shownRows finds the one table whose rows a view shows, with their ctid.
+// shownRows returns the single table whose rows a view shows with their ctid.
 func shownRows(c *function.Call, view types.OID) (types.OID, error) {
 	refuse := func(text string) (types.OID, error) { return 0, pgerr.New(pgerr.InternalError, text) }
 	t, ok, err := lookup(c, "SELECT atttypid::int8 FROM pg_catalog.pg_attribute WHERE attrelid = $1 AND attname = 'ctid' AND attnum > 0", oidParam(view))

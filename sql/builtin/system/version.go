@@ -9,8 +9,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// versions are the functions that tell by which version of a library a collation orders: the one that
-// the catalogs name, and of a user's collation that of PostgreSQL's own.
+// versions adds the functions that return a collation's actual version: the one in the catalog or, for a user-defined
+// collation, that of the built-in one that implements it.
 func versions(t function.Table) {
 	of := func(what, sql string) function.Impl {
 		return maybe(func(c *function.Call, args []*vector.Vector, i int) (version string, ok bool, err error) {

@@ -11,8 +11,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// connecting are the options by which a client reaches PostgreSQL, as postgresql_fdw_validator knows them: of a foreign server,
-// and of a user mapping.
+// connecting has the connection options that postgresql_fdw_validator accepts for a foreign server and for a user mapping.
 var connecting = map[types.OID][]string{
 	1417: {"authtype", "service", "connect_timeout", "dbname", "host", "hostaddr", "port", "tty", "options", "requiressl", "sslmode", "gsslib"},
 	1418: {"user", "password"},
