@@ -20,13 +20,13 @@ func series(t function.Table) {
 
 func zeroStep() error { return pgerr.New(pgerr.InvalidParameterValue, "step size cannot equal zero") }
 
-// numbers counts from next to stop; wide enough that no step overflows.
+// numbers generates an integer series. It uses 64 bits, so that no step overflows.
 type numbers[T int32 | int64] struct {
 	next, stop, step int64
 	done             bool
 }
 
-// anyNull tells whether a strict series has a null argument: it is empty.
+// anyNull reports whether a strict series has a null argument: it is empty.
 func anyNull(args []*vector.Vector) bool { return loop.AnyNull(args, 0) }
 
 func integers[T int32 | int64](_ *function.Call, args []*vector.Vector) (function.Rows, error) {
@@ -55,7 +55,7 @@ func (n *numbers[T]) Next(out []*vector.Vector, max int) (int, error) {
 	return k, nil
 }
 
-// decimalSeries counts in numeric.
+// decimalSeries generates a numeric series.
 type decimalSeries struct{ next, stop, step numeric.Decimal }
 
 func decimals(_ *function.Call, args []*vector.Vector) (function.Rows, error) {
@@ -108,7 +108,7 @@ func (s *decimalSeries) Next(out []*vector.Vector, max int) (int, error) {
 	return k, nil
 }
 
-// momentSeries counts in intervals.
+// momentSeries generates a series of timestamps.
 type momentSeries struct {
 	next, stop datetime.Timestamp
 	step       datetime.Interval

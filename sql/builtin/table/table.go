@@ -1,7 +1,6 @@
-// Package table is the set-returning functions of the manual's section 9.25, and
-// unnest and its kin.
+// Package table implements the set-returning functions (PostgreSQL manual, 9.25), and unnest and related functions.
 //
-// A set is given piece by piece, so that LIMIT ends it early.
+// A set is produced one batch at a time, so LIMIT can stop it early.
 package table
 
 import (
@@ -67,7 +66,7 @@ func (e *elements) Next(out []*vector.Vector, max int) (int, error) {
 	return n, nil
 }
 
-// subscripts counts along one dimension.
+// subscripts implements generate_subscripts.
 func subscripts(_ *function.Call, args []*vector.Vector) (function.Rows, error) {
 	_, dims, _ := array.Header(args[0].Bytes(0))
 	d := loop.At[int32](args[1], 0)
