@@ -9,7 +9,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// share gives a kernel that copies bytes as they are.
+// share returns a kernel that copies bytes as they are.
 func share(f func(s string) string) function.Impl { return function.Map1(f) }
 
 func casts(t function.Table) {

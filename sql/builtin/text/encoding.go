@@ -16,7 +16,7 @@ func badEncoding(name string) error {
 	return pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized encoding: \"%s\"", name)
 }
 
-// base64Line is how long the lines of base64 are.
+// base64Line is the line length of base64 output.
 const base64Line = 76
 
 func encode(b []byte, name string) (string, error) {

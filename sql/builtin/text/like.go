@@ -100,8 +100,8 @@ func badEscape() error {
 	return pgerr.New(pgerr.InvalidEscapeSequence, "LIKE pattern must not end with escape character")
 }
 
-// like matches with backtracking to the last % alone, which is enough: a later %
-// can take whatever an earlier one could.
+// like matches a LIKE pattern. It backtracks only to the last %, which suffices because a later % can absorb whatever an
+// earlier one could.
 func like(env *function.Env, s, p string, bytewise bool) (bool, error) {
 	var backS, backP string
 	back, work := false, 0
@@ -206,7 +206,7 @@ func likeKernel(negate, fold, bytewise bool) function.Impl {
 	}}
 }
 
-// mayBegin appends the rows whose first four bytes agree with a beginning. The views have these, so no text is looked up.
+// mayBegin appends the rows whose first four bytes match a prefix. The views contain those, so it does not read the heap.
 func mayBegin(out []int32, v *vector.Vector, sel []int32, beginning string) []int32 {
 	var head [4]byte
 	mask := uint32(1)<<(8*copy(head[:], beginning)) - 1

@@ -13,7 +13,7 @@ import (
 // Regular expressions (manual, 9.7.3). A call keeps the patterns it has met,
 // compiled, in its state: one as a rule, some where the pattern is a column.
 
-// maxPatterns is how many compiled patterns a call keeps.
+// maxPatterns limits the compiled patterns that a call site caches.
 const maxPatterns = 32
 
 // patterns is the state of a call that takes a regular expression.
@@ -80,7 +80,7 @@ func (p *patterns) matcher(text string, flags regex.Flags) (*regex.Matcher, erro
 	return p.last.matcher, nil
 }
 
-// room is spans for the match and n groups.
+// room returns a buffer for the spans of a match and n groups.
 func (p *patterns) room(n int) []int {
 	for len(p.spans) < 2*(n+1) {
 		p.spans = append(p.spans, 0)
@@ -164,7 +164,7 @@ func optionsOnce(function, text string) (regex.Flags, error) {
 	return flags, err
 }
 
-// regexOperator is a kernel of ~ and its kin. It allocates nothing for a row.
+// regexOperator returns the kernel of ~, ~*, !~ or !~*. It does not allocate for each row.
 func regexOperator(flags regex.Flags, negate bool) function.Impl {
 	return function.Impl{CanRaise: true, Eval: func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		p, r := patternsOf(c), vector.Of[bool](out)

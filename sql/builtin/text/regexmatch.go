@@ -14,7 +14,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// flagsOf is the flags argument at place k, "" where the call has none.
+// flagsOf returns the flags in argument k, or "" if the call has none.
 func flagsOf(args []*vector.Vector, k, i int) string {
 	if k < len(args) {
 		return args[k].String(i)
@@ -22,8 +22,7 @@ func flagsOf(args []*vector.Vector, k, i int) string {
 	return ""
 }
 
-// matches goes through the matches of a pattern in a text, from left to right. After
-// an empty match the search goes on a character later.
+// matches iterates over the matches of a pattern in a text. After an empty match, the search continues one character later.
 type matches struct {
 	matcher *regex.Matcher
 	text    string
@@ -54,7 +53,7 @@ func (m *matches) find() (bool, error) {
 	return true, nil
 }
 
-// after is the offset behind the character at i, beyond the text at its end.
+// after returns the offset after the character at i. At the end of the text, it returns an offset beyond it.
 func after(s string, i int) int {
 	if i >= len(s) {
 		return i + 1
@@ -76,7 +75,7 @@ func regexLike(p *patterns, args []*vector.Vector, i int, out *vector.Vector) er
 	return err
 }
 
-// groupsArray is what regexp_match gives: the groups, or the match if there are none.
+// groupsArray returns the result of regexp_match: the groups, or the whole match if there are none.
 func groupsArray(text string, spans []int) []byte {
 	if len(spans) > 2 {
 		spans = spans[2:]
@@ -207,7 +206,7 @@ func regexSplit(p *patterns, args []*vector.Vector, i int, out *vector.Vector) e
 	}
 	v := vector.New(types.Text, 8)
 	n := 0
-	const each = 20 // bytes beside the text, in the vector and in the array
+	const each = 20 // overhead in the vector and in the array
 	var grown budget.Growth
 	for ; !s.done; n++ {
 		piece, err := s.piece()
@@ -245,8 +244,7 @@ func badParameter(name string, value int32) error {
 	return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"%s\": %d", name, value)
 }
 
-// parameter is the number at place k, preset where the call has none. Below least it
-// is an error.
+// parameter returns the number in argument k, or preset if the call has none. A value below least is an error.
 func parameter(args []*vector.Vector, k, i int, name string, preset, least int32) (int32, error) {
 	if k >= len(args) {
 		return preset, nil
@@ -291,8 +289,8 @@ func regexCount(p *patterns, args []*vector.Vector, i int, out *vector.Vector) e
 	}
 }
 
-// occurrence finds match n of a pattern from a character on, and of it the group
-// asked for: where it is, or -1. A pattern without groups is its own first one.
+// occurrence returns the span of a group in the nth match from a character on, or -1. A pattern without groups counts as its
+// own first group.
 func (p *patterns) occurrence(name string, args []*vector.Vector, i int, start, n, group int32, options string) (low, high int, err error) {
 	flags, err := optionsOnce(name, options)
 	if err != nil {

@@ -13,7 +13,7 @@ func replaceFlags(p *patterns, args []*vector.Vector, i int, out *vector.Vector)
 	text := flagsOf(args, 3, i)
 	flags, global, err := options(text)
 	if err != nil {
-		// Somebody may have meant the number of a character.
+		// The user may have meant a start position.
 		if e, ok := err.(*pgerr.Error); ok && text[0] >= '0' && text[0] <= '9' {
 			return e.WithHint("If you meant to use regexp_replace() with a start parameter, cast the fourth argument to integer explicitly.")
 		}
@@ -107,8 +107,7 @@ func (p *patterns) replace(args []*vector.Vector, i int, flags regex.Flags, star
 	return nil
 }
 
-// appendReplacement appends a replacement with \1 to \9, \& and \\ filled in. Other
-// backslashes stand for themselves.
+// appendReplacement appends a replacement with \1 to \9, \& and \\ expanded. Other backslashes are literal.
 func appendReplacement(b []byte, replacement, text string, spans []int) []byte {
 	for {
 		k := strings.IndexByte(replacement, '\\')

@@ -8,9 +8,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// similarPattern writes a pattern of SIMILAR TO as a regular expression for the whole
-// text. An escape before a double quote divides it into three parts, of which the
-// middle one becomes a group that is as long, and the first as short, as can be.
+// similarPattern translates a SIMILAR TO pattern to an anchored regular expression. Escaped double quotes divide it into three
+// parts: the first is non-greedy, and the middle one is a greedy capturing group.
 func similarPattern(pattern, escape string) (string, error) {
 	if utf8.RuneCountInString(escape) > 1 {
 		return "", pgerr.New(pgerr.InvalidEscapeSequence, "invalid escape string").
@@ -68,8 +67,8 @@ func similarPattern(pattern, escape string) (string, error) {
 	return b.String(), nil
 }
 
-// bracketDepth follows […] and what is in it. A closing bracket at the very beginning,
-// or after a ^ there, stands for itself.
+// bracketDepth tracks the nesting of bracket expressions. A closing bracket at the very start, or after a leading ^, is
+// literal.
 type bracketDepth struct {
 	depth int
 	chars int // seen so far: 1 is the opening bracket, 2 a ^ after it
@@ -95,7 +94,7 @@ func (d *bracketDepth) read(c rune) {
 	}
 }
 
-// similarCache is the last pattern that was written anew.
+// similarCache holds the last translated pattern.
 type similarCache struct {
 	pattern, escape, out string
 	full                 bool
@@ -138,8 +137,8 @@ func similarEscape(p *patterns, args []*vector.Vector, i int, out *vector.Vector
 	return similarToEscape(p, args, i, out)
 }
 
-// substringSimilar is substring(text SIMILAR pattern ESCAPE escape). In PostgreSQL it is
-// a function in SQL, which its errors tell.
+// substringSimilar implements substring(text SIMILAR pattern ESCAPE escape). PostgreSQL defines it in SQL, which shows in its
+// errors.
 func substringSimilar(p *patterns, args []*vector.Vector, i int, out *vector.Vector) error {
 	pattern, err := p.similar.get(args[1].String(i), args[2].String(i))
 	if err == nil {

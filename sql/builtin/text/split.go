@@ -30,7 +30,7 @@ func split(s string, sep *vector.Vector, i int) []string {
 	return strings.Split(s, sep.String(i))
 }
 
-// rowsBetween is how many pieces are made until a look at whether to go on.
+// rowsBetween is the number of pieces between checks for cancellation.
 const rowsBetween = 1 << 16
 
 // parts are the pieces as a vector, those equal to the third argument being null.
@@ -42,7 +42,7 @@ func parts(c *function.Call, args []*vector.Vector, i int) (*vector.Vector, int,
 	} else if sep := args[1].String(i); sep != "" {
 		pieces += strings.Count(text, sep)
 	}
-	const each = 16 + 16 + 8 // a string, its place in the vector, and what an array needs for it
+	const each = 16 + 16 + 8 // a string header, its view in the vector, and its overhead in an array
 	if err := c.Room(int64(pieces)*each + 2*int64(len(text))); err != nil {
 		return nil, 0, err
 	}

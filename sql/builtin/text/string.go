@@ -22,7 +22,7 @@ func tooLong() error {
 	return pgerr.New(pgerr.ProgramLimitExceeded, "requested length too large")
 }
 
-// isASCII tells whether characters are bytes.
+// isASCII reports whether characters are bytes.
 func isASCII(s string) bool {
 	for i := range len(s) {
 		if s[i] >= utf8.RuneSelf {

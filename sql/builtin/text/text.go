@@ -1,12 +1,9 @@
-// Package text is the kernels of character and binary strings: comparison, LIKE,
-// casts, and the functions of the manual's sections 9.4 and 9.5. Regular
-// expressions have files of their own.
+// Package text implements comparison, LIKE, regular expressions, casts and the functions of character and binary strings
+// (PostgreSQL manual, 9.4 and 9.5).
 //
-// Positions and lengths count characters; the text is UTF-8, and a byte string
-// without high bytes is worked on as bytes.
+// Positions and lengths count characters. Text is UTF-8, and an ASCII-only string is processed as bytes.
 //
-// Invariant: equality is that of bytes under every collation but nondeterministic ones; order is the
-// collation's.
+// Invariant: strings are ordered by their collation. Equality is bytewise, except under a nondeterministic collation.
 package text
 
 import (
@@ -56,7 +53,7 @@ func Table() function.Table {
 	return t
 }
 
-// exact are the functions that ask which characters a text has, by what they are called where a collation does not say.
+// exact lists the functions that do not support nondeterministic collations, by the name of the operation in that error.
 var exact = map[string]string{
 	"LIKE":  "textlike textnlike namelike namenlike",
 	"ILIKE": "texticlike texticnlike nameiclike nameicnlike",
@@ -70,7 +67,7 @@ var exact = map[string]string{
 	"substring searches": "textpos replace_text split_part text_starts_with text_to_array text_to_array_null text_to_table text_to_table_null",
 }
 
-// needsCollation is what those of exact are called where they have no collation. LIKE does without one.
+// needsCollation has the names of those operations in the error for an indeterminate collation. LIKE needs no collation.
 var needsCollation = map[string]string{"ILIKE": "ILIKE", "regular expressions": "regular expression", "substring searches": function.Comparison}
 
 // collated orders text under the call's collation.
