@@ -11,8 +11,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// in_range(value, base, offset, sub, less) tells whether value is on the asked side
-// of base plus or minus offset: what RANGE with an offset is made of.
+// in_range(value, base, offset, sub, less) reports whether value is on the requested side of base plus or minus offset. RANGE
+// frames with an offset use it.
 
 func badOffset() error {
 	return pgerr.New(pgerr.InvalidPrecedingOrFollowingSize, "invalid preceding or following size in window function")

@@ -1,4 +1,4 @@
-// Package window is the window functions: the manual's section 9.22.
+// Package window implements the window functions (PostgreSQL manual, 9.22).
 package window
 
 import (
@@ -171,7 +171,7 @@ func nthValue(p *partition, f *function.Frame, out *vector.Vector, at int) error
 	return nil
 }
 
-// offset is lag (-1) and lead (1): a row so many before or after, or the default.
+// offset implements lag (sign -1) and lead (sign 1).
 func offset(sign int) kernel {
 	return func(p *partition, f *function.Frame, out *vector.Vector, at int) error {
 		args, i, err := p.Args(f.Row)
