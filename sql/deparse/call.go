@@ -84,7 +84,7 @@ func (p *printer) call(n *expr.Call, implicit bool) {
 	args := n.Args[:len(n.Args)-n.Defaults]
 	variadic := n.Variadic
 	if gathered(n.Func) && !variadic && n.Defaults == 0 {
-		// The arguments given one by one were gathered into an array.
+		// Arguments that were passed separately have been collected into an array.
 		if a, ok := args[len(args)-1].(*expr.Array); ok && !p.stored() && len(a.Elems) > 0 {
 			args = append(append([]expr.Expr(nil), args[:len(args)-1]...), a.Elems...)
 		} else {
@@ -111,7 +111,7 @@ func (p *printer) byName(n *expr.Call) {
 	}
 }
 
-// gathered tells a function that gets the last arguments of a call as an array.
+// gathered reports whether a function receives its variadic arguments as an array.
 func gathered(f *function.Func) bool { return f.Variadic != nil && f.Variadic != types.Any }
 
 // castTo prints x::type.
@@ -126,7 +126,7 @@ func (p *printer) castTo(arg, parent expr.Expr, t *types.Type, mod int32) {
 	p.write("::", p.names.Type(t, mod))
 }
 
-// usersCast tells a cast without function that PostgreSQL does not have itself.
+// usersCast reports whether a cast without a function is user-defined.
 func usersCast(n *expr.Cast) bool {
 	from, to := n.Arg.Type().Root(), n.T.Root()
 	if from == to || n.T.Kind == types.Domain || from == types.Unknown || from.Kind == types.Pseudo || to.Kind == types.Pseudo || types.FindCast(from.OID, to.OID) != nil {
@@ -205,7 +205,7 @@ func (p *printer) special(n *expr.Call) bool {
 			return false
 		}
 		unit := field.Value.String(0)
-		if lower := strings.ToLower(unit); format.QuoteIdent(lower) != lower { // capitals alone need no quotes here
+		if lower := strings.ToLower(unit); format.QuoteIdent(lower) != lower { // upper case alone needs no quotes here
 			unit = format.QuoteIdent(unit)
 		}
 		p.write("EXTRACT(", unit, " FROM ")

@@ -34,8 +34,7 @@ func (p *printer) nameRow(name string, rel *desc.Relation, cols []logical.Col) {
 	}
 }
 
-// targetColumn is the name of a column of OLD, NEW or the table that a statement changes, whose
-// alias has no room for a list of them.
+// targetColumn returns the name of a column of OLD, NEW or a statement's target table, whose alias cannot have a column list.
 func (p *printer) targetColumn(rel *desc.Relation, c logical.Col) string {
 	switch {
 	case c.Number <= 0:
@@ -46,8 +45,7 @@ func (p *printer) targetColumn(rel *desc.Relation, c logical.Col) string {
 	return rel.Columns[c.Number-1].Name
 }
 
-// StoredRule prints the condition of a rule, or nil, and its statements in stored form, and lists what
-// they need.
+// StoredRule prints a rule's condition, which may be nil, and its actions in stored form, and returns their dependencies.
 func StoredRule(cond expr.Expr, actions []*logical.Query, rows *RuleRows) (string, []string, []desc.Need, error) {
 	var needs []desc.Need
 	each := func(do func(p *printer)) (string, error) {
@@ -81,7 +79,7 @@ func StoredRule(cond expr.Expr, actions []*logical.Query, rows *RuleRows) (strin
 func ShowRuleCondition(cond expr.Expr, actions []*logical.Query, rows *RuleRows, names Names, pretty bool) (string, error) {
 	p := rows.printer(names, pretty)
 	p.indent, p.level = true, step
-	if len(actions) > 0 { // whose names are taken, as in PostgreSQL
+	if len(actions) > 0 { // the actions' names are reserved, as in PostgreSQL
 		p.name(actions[0])
 	}
 	p.expr(cond, false)
@@ -212,7 +210,7 @@ func (p *printer) changedColumn(t *logical.TableRef, n int16) string {
 	return p.ident(p.targetColumn(t.Relation, logical.Col{Number: n}))
 }
 
-// changedPart is what of a column gets a value.
+// changedPart prints the target of an assignment: a column with its subscripts and fields.
 func (p *printer) changedPart(t *logical.TableRef, a logical.Assign) {
 	p.write(p.changedColumn(t, a.Column))
 	for _, s := range a.Path {
@@ -224,7 +222,7 @@ func (p *printer) changedPart(t *logical.TableRef, a logical.Assign) {
 	}
 }
 
-// set prints what SET gives to which columns.
+// set prints the assignments of SET.
 func (p *printer) set(t *logical.TableRef, list []logical.Assign) {
 	for i := 0; i < len(list); i++ {
 		if i > 0 {
@@ -249,7 +247,7 @@ func (p *printer) set(t *logical.TableRef, list []logical.Assign) {
 	}
 }
 
-// severalOf is the subquery that gives several columns their values, of one of which e is that.
+// severalOf returns the subquery of SET (a, b) = (SELECT …) if e is one of its columns.
 func severalOf(e expr.Expr) *expr.Subquery {
 	for {
 		switch n := e.(type) {
@@ -274,7 +272,7 @@ func severalOf(e expr.Expr) *expr.Subquery {
 	}
 }
 
-// inserted prints what INSERT gives to which columns.
+// inserted prints the column list and the source of INSERT.
 func (p *printer) inserted(c *logical.Change) {
 	for i, a := range c.Given {
 		p.write(map[bool]string{true: "(", false: ", "}[i == 0])

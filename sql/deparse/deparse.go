@@ -1,11 +1,9 @@
-// Package deparse prints bound expressions and queries as SQL, in two ways.
+// Package deparse prints bound expressions and queries as SQL, in one of two forms.
 //
-// Stored form is what the catalog keeps of defaults, CHECKs, index expressions and
-// views. Every name in it is a token (catalog/token), so that a rename breaks none.
-// Operators are in parentheses and every cast is written; sql/bind reads the text
-// back to the same tree. Shown form is PostgreSQL's own layout, with today's names,
-// as pg_get_viewdef and its kin print it: a query read from stored form and shown
-// again looks as PostgreSQL would show it.
+// The stored form is what the catalog keeps for defaults, checks, index expressions and views. Every name in it is a token
+// (catalog/token), so it survives renames. Operators are parenthesized and all casts are written, so sql/bind reads it back as
+// the same tree. The shown form is for users: it has the current names and the layout of PostgreSQL's pg_get_viewdef and
+// related functions.
 package deparse
 
 import (
@@ -30,9 +28,9 @@ type Names interface {
 	Function(*function.Func) string
 	// Collation is qualified where the search path does not find it.
 	Collation(types.OID) string
-	// Operator is the sign alone.
+	// Operator returns an operator's symbol.
 	Operator(types.OID) string
-	// Format is how constants print.
+	// Format returns the context for printing constants.
 	Format() *format.Context
 }
 
@@ -46,8 +44,8 @@ func Stored(e expr.Expr, column func(expr.ColumnID) (int16, bool)) (string, erro
 	return p.out.String(), p.err
 }
 
-// Meaning prints an expression so that two of one query mean the same if their texts are equal, though each has subqueries
-// of its own. It is "" for one that has no such text.
+// Meaning returns a canonical text for an expression, or "" if it has none. Two expressions of one query with equal texts are
+// equivalent, even if their subqueries are different objects.
 func Meaning(e expr.Expr) string {
 	p := newPrinter(nil, false)
 	p.free = true
@@ -92,8 +90,7 @@ func ShowRows(e expr.Expr, columns, bare map[expr.ColumnID]string, names Names, 
 	return p.out.String(), p.err
 }
 
-// ShowPolicy prints an expression of a policy over its table's columns, which are qualified within
-// subqueries alone.
+// ShowPolicy prints a policy's expression. Its table's columns are qualified only within subqueries.
 func ShowPolicy(e expr.Expr, t *logical.TableRef, names Names, pretty bool) (string, error) {
 	p := newPrinter(names, pretty)
 	p.indent, p.used[t.Alias] = true, true
@@ -120,8 +117,8 @@ func ShowQuery(q *logical.Query, columns []string, names Names, pretty bool) (st
 	return p.out.String(), p.err
 }
 
-// ShowBound prints a statement as it was understood, for who works on the binder or the planner; open shows the
-// queries of views in place of their names. A column of a query around it is called outer.
+// ShowBound prints a bound statement, for debugging the binder and the planner. If open is set, it expands views. Columns of
+// enclosing queries are qualified by "outer".
 func ShowBound(q *logical.Query, names Names, open bool) (string, error) {
 	p := newPrinter(names, true)
 	p.indent, p.loose, p.opened = true, true, open
@@ -129,7 +126,7 @@ func ShowBound(q *logical.Query, names Names, open bool) (string, error) {
 	return strings.TrimLeft(p.out.String(), " "), p.err
 }
 
-// Parameters are those of a function in whose body a query stands.
+// Parameters describes the parameters of the function whose body contains a query.
 type Parameters struct {
 	Function string
 	Names    []string // of $1, $2 …
@@ -231,7 +228,7 @@ func (p *printer) fail(what string, args ...any) {
 	}
 }
 
-// need notes what a stored query depends on, once.
+// need records a dependency of a stored query, without duplicates.
 func (p *printer) need(on desc.ID) {
 	for _, n := range p.needs {
 		if n.On == on {
@@ -254,7 +251,7 @@ const (
 	levelsTop = 40
 )
 
-// keyword begins a clause: on a line of its own where the layout has lines.
+// keyword starts a clause, on a new line if the layout has lines.
 func (p *printer) keyword(word string, before, after, plus int) {
 	if !p.indent {
 		p.write(word)
@@ -279,7 +276,7 @@ func (p *printer) trim() {
 	}
 }
 
-// apart prints into a buffer of its own.
+// apart returns what fn prints, without adding it to the output.
 func (p *printer) apart(fn func()) string {
 	saved := p.out
 	p.out = strings.Builder{}

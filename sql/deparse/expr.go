@@ -16,7 +16,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// alone prints an expression where the grammar takes the row of a table for all of its columns: its type says that it is not.
+// alone prints an expression at a position where the grammar would expand a whole-row reference to its columns. It adds a cast
+// to prevent that.
 func (p *printer) alone(e expr.Expr, implicit bool) {
 	p.expr(e, implicit)
 	if r, ok := e.(*expr.Row); ok && !p.stored() && p.whole(r) != "" {
@@ -79,7 +80,7 @@ func (p *printer) within(e, parent expr.Expr, implicit bool) {
 	p.expr(e, implicit)
 }
 
-// spelt is a node as it is shown: PostgreSQL has IS NOT DISTINCT FROM as the NOT of its opposite.
+// spelt returns a node as it is shown. PostgreSQL shows IS NOT DISTINCT FROM as the negation of IS DISTINCT FROM.
 func (p *printer) spelt(e expr.Expr) expr.Expr {
 	n, ok := e.(*expr.Distinct)
 	if !ok || !n.Not || p.stored() {
@@ -127,7 +128,7 @@ func (p *printer) expr(e expr.Expr, implicit bool) {
 		p.open()
 		p.within(n.Arg, n, true)
 		switch t := n.Arg.Type().Undomained(); {
-		case !n.Row && (t == types.Record || t.Kind == types.Composite): // IS NULL would ask about the fields
+		case !n.Row && (t == types.Record || t.Kind == types.Composite): // IS NULL would test the fields
 			p.write(map[bool]string{true: " IS", false: " IS NOT"}[n.Not], " DISTINCT FROM NULL")
 		case n.Not:
 			p.write(" IS NOT NULL")
@@ -191,7 +192,7 @@ func (p *printer) expr(e expr.Expr, implicit bool) {
 		}
 		if s, ok := n.Array.(*expr.Subquery); !ok || s.Kind != expr.Scalar {
 			p.within(n.Array, n, true)
-		} else if p.stored() { // as it stands its rows would be compared
+		} else if p.stored() { // otherwise its rows would be compared
 			p.write(token.Cast.Text(n.Array.Type().OID), "(")
 			p.expr(n.Array, true)
 			p.write(")")
@@ -373,7 +374,7 @@ func (p *printer) caseExpr(n *expr.Case) {
 	p.keyword("END", -itemStep, 0, 0)
 }
 
-// rightOperand is what a WHEN of CASE x compares x with.
+// rightOperand returns the value with which a WHEN of CASE x compares x.
 func rightOperand(e expr.Expr) expr.Expr {
 	if c, ok := e.(*expr.Call); ok && c.Operator != 0 && len(c.Args) == 2 {
 		return c.Args[1]
@@ -497,7 +498,7 @@ func (p *printer) wholeRowNumber(n *expr.Row) int16 {
 	return 0
 }
 
-// shadowed tells an alias that, written alone, would be taken for a column.
+// shadowed reports whether an unqualified alias would be read as a column.
 func (p *printer) shadowed(alias string) bool {
 	for _, name := range p.bareNames {
 		if p.ident(name) == alias {
@@ -507,7 +508,7 @@ func (p *printer) shadowed(alias string) bool {
 	return false
 }
 
-// whole is the name of the FROM item whose row a row is, "" for any other.
+// whole returns the FROM item's name for a whole-row reference, and otherwise "".
 func (p *printer) whole(n *expr.Row) string {
 	if !n.Whole {
 		return ""
@@ -565,7 +566,7 @@ func (p *printer) order(list []expr.Order) {
 	}
 }
 
-// sortKey prints a key of ORDER BY, without the collation that stands for the order of an operator.
+// sortKey prints a key of ORDER BY, without the collation that represents a USING operator's order.
 func (p *printer) sortKey(e expr.Expr, using types.OID) {
 	if c, ok := e.(*expr.Cast); ok && using != 0 {
 		e = c.Arg
@@ -630,7 +631,7 @@ func (p *printer) window(n *expr.Window) {
 	p.over(n)
 }
 
-// over prints what follows the arguments of a window function.
+// over prints the FILTER and OVER clauses of a window function.
 func (p *printer) over(n *expr.Window) {
 	p.filter(n.Filter)
 	p.write(" OVER ")

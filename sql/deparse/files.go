@@ -23,8 +23,8 @@ func (p *printer) fileRows(n *expr.FileRows) {
 	p.write(")")
 }
 
-// fileRef prints it in FROM, with the columns that the files have: those of a view stay as they were. If they go by other names
-// in the query, these follow.
+// fileRef prints a file function in FROM with an explicit column list, so that a view's columns stay the same. Any other names
+// that the query uses for them follow.
 func (p *printer) fileRef(n *logical.FunctionRef, x *expr.FileRows, alias string) {
 	if n.Lateral {
 		p.write("LATERAL ")

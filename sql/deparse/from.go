@@ -13,8 +13,7 @@ import (
 	"datapunk/types/safesql"
 )
 
-// nameFrom gives every FROM item of a query an alias that no query around uses, and
-// every column the text by which it prints.
+// nameFrom gives every FROM item of a query an alias that no enclosing query uses, and decides how each column is printed.
 func (p *printer) nameFrom(q *logical.Query) {
 	for _, f := range q.From {
 		p.nameItem(f)
@@ -37,7 +36,7 @@ func (p *printer) unique(name string) string {
 	return free
 }
 
-// nameItem gives an item its alias, and its columns the names by which the query knows them.
+// nameItem assigns the alias of a FROM item, and the names of its columns.
 func (p *printer) nameItem(f logical.FromItem) {
 	switch n := f.(type) {
 	case *logical.TableRef:
@@ -80,8 +79,8 @@ func (p *printer) nameItem(f logical.FromItem) {
 	}
 }
 
-// nameJoin is nameItem for a join. In stored form its alias hides nothing, and a column that it merges from both sides
-// is one of the alias behind USING, which every join has there.
+// nameJoin is nameItem for a join. In stored form a join's alias hides nothing, and a merged column is qualified by the alias
+// after USING, which every such join has there.
 func (p *printer) nameJoin(n *logical.Join) {
 	switch {
 	case !p.stored() && n.Alias != "":
@@ -277,7 +276,7 @@ func (p *printer) fromItem(f logical.FromItem) {
 	}
 }
 
-// joinNames prints the names that the alias of a join gives to columns; in stored form with the place of each.
+// joinNames prints the column names in a join's alias. In stored form each includes its source position.
 func (p *printer) joinNames(n *logical.Join) {
 	if !p.stored() {
 		if p.listed(n, true) {
@@ -297,7 +296,7 @@ func (p *printer) joinNames(n *logical.Join) {
 	}
 }
 
-// renamed tells whether a subquery's column aliases differ from its targets.
+// renamed reports whether a subquery's column aliases differ from its targets.
 func renamed(n *logical.SubqueryRef) bool {
 	i := 0
 	for _, t := range n.Query.Targets {
@@ -312,7 +311,7 @@ func renamed(n *logical.SubqueryRef) bool {
 	return false
 }
 
-// listed tells whether the names of an item's columns follow its alias; known says so for the forms that keep the names
+// listed reports whether the names of an item's columns follow its alias; known says so for the forms that keep the names
 // which the query knew.
 func (p *printer) listed(f logical.FromItem, known bool) bool {
 	if s := p.shapes[f]; s != nil {
@@ -354,8 +353,8 @@ func notUnnest(c logical.FunctionCall) bool {
 	return !ok || call.Func.Name != "unnest" || !call.Func.Own() || len(call.Args) != 1 || c.Defined
 }
 
-// numberedNames lists the columns of functions in stored form, by their places.
-// That of WITH ORDINALITY is one of a call behind the last.
+// numberedNames lists the columns of functions in stored form, by position. WITH ORDINALITY counts as the column of an extra
+// call after the last.
 func (p *printer) numberedNames(n *logical.FunctionRef) {
 	at := 0
 	put := func(call int, number int16) {

@@ -10,11 +10,11 @@ import (
 	"datapunk/types"
 )
 
-// Some syntax compares without an operator's sign. The stored form names the operator there, unless it goes without saying
-// (sql/bind/implied.go).
+// Some syntax compares without an operator symbol. The stored form names the operator there, unless it is the obvious one
+// (sql/bind/implied_operator.go).
 
-// obvious tells a call of PostgreSQL's own operator for exactly the types of its operands. cast tells an operand whose
-// cast is not printed, so that a reader finds another type there.
+// obvious reports whether a call uses the built-in operator for exactly its operands' types. cast reports an operand whose cast
+// is not printed, so that it would be read back with another type.
 func obvious(c *expr.Call, cast func(expr.Expr) bool) bool {
 	for i, a := range c.Args {
 		if i >= len(c.Func.Args) || a.Type() != c.Func.Args[i] || cast(a) {
@@ -24,7 +24,7 @@ func obvious(c *expr.Call, cast func(expr.Expr) bool) bool {
 	return c.Operator < desc.FirstUser
 }
 
-// anyCast tells a value that was converted without a word.
+// anyCast reports whether a value was cast implicitly.
 func anyCast(e expr.Expr) bool {
 	switch n := e.(type) {
 	case *expr.Cast:
@@ -35,7 +35,7 @@ func anyCast(e expr.Expr) bool {
 	return false
 }
 
-// castOfCase tells that the x of CASE x was converted.
+// castOfCase reports whether the operand of a simple CASE was cast.
 func castOfCase(e expr.Expr) (found bool) {
 	expr.Children(e, func(e expr.Expr) {
 		_, value := e.(*expr.CaseValue)
@@ -47,7 +47,7 @@ func castOfCase(e expr.Expr) (found bool) {
 // compared prints the right operand of a comparison, by print. The casts of its operands are printed too.
 func (p *printer) compared(e expr.Expr, print func()) { p.naming(e, castOfCase, print) }
 
-// comparedWith prints what a row has in some place, where a test compares that row with those of a subquery.
+// comparedWith prints one field of a row that a test compares with the rows of a subquery.
 func (p *printer) comparedWith(test expr.Expr, place int, print func()) {
 	switch n := test.(type) {
 	case *expr.And:

@@ -34,7 +34,7 @@ func (p *printer) merge(q *logical.Query) {
 	}
 }
 
-// when prints what a clause of MERGE does.
+// when prints the action of a MERGE clause.
 func (p *printer) when(t *logical.TableRef, w logical.When) {
 	switch w.Command {
 	case logical.Delete:

@@ -8,10 +8,10 @@ import (
 	"datapunk/sql/logical"
 )
 
-// In shown form, a query's columns have today's names, and those that USING merges must be called alike on both sides. So
-// every FROM item is given names for its columns before anything is printed, in three steps, as PostgreSQL does: joins
-// push the names of merged columns down to their sides, then tables name what is left, then joins take over what their
-// sides have. An item whose names are not its own any more prints them as a list behind its alias.
+// In shown form, columns have their current names, and those that USING merges must have the same name on both sides. So, as in
+// PostgreSQL, all FROM items get their column names before anything is printed, in three steps: joins push the names of merged
+// columns down to their inputs, tables name their remaining columns, and joins inherit their inputs' names. An item whose names
+// have changed prints them as a list after its alias.
 
 // shape is a FROM item with the names of its columns.
 type shape struct {
@@ -22,7 +22,7 @@ type shape struct {
 	sides   [][2]int // of a join: which column of its left and right side each is, -1 for none
 	using   []string // of a join: the names of its merged columns
 	parents []string // likewise of the joins around
-	listed  bool     // the names are printed behind the alias
+	listed  bool     // the names are printed after the alias
 }
 
 // naming chooses the names for one query.
@@ -32,7 +32,7 @@ type naming struct {
 	taken  []string
 }
 
-// behind is how columns are called within a join that has an alias, which hides these names elsewhere.
+// behind has the names of columns inside an aliased join, which hides them from the outside.
 type behind struct {
 	columns map[expr.ColumnID]string
 	merged  map[expr.Expr]string
@@ -52,8 +52,8 @@ func (p *printer) nameColumns(items []logical.FromItem) {
 	}
 }
 
-// mergesValues tells a join without alias that merges columns into one that neither side has: only its bare name is left
-// to refer to it.
+// mergesValues reports whether an item is a join without an alias that has a merged column which is neither input's. Only its
+// unqualified name can refer to that.
 func mergesValues(f logical.FromItem) bool {
 	j, ok := f.(*logical.Join)
 	if !ok {
@@ -143,7 +143,7 @@ func (n *naming) measureSource(f logical.FromItem, s *shape) {
 	}
 }
 
-// push gives the sides of a join the names that its merged columns have, and those it was given itself.
+// push passes the names of a join's merged columns, and the names that the join has received, down to its inputs.
 func (n *naming) push(f logical.FromItem, parents []string) {
 	j, ok := f.(*logical.Join)
 	if !ok {
@@ -183,7 +183,7 @@ func (n *naming) push(f logical.FromItem, parents []string) {
 	n.push(j.Right, parents)
 }
 
-// settle names the columns that have no name yet, and says how each prints.
+// settle names the remaining columns, and decides how each is printed.
 func (n *naming) settle(f logical.FromItem) {
 	s := n.p.shapes[f]
 	j, ok := f.(*logical.Join)
@@ -205,7 +205,7 @@ func (n *naming) settle(f logical.FromItem) {
 	n.settle(j.Left)
 	n.settle(j.Right)
 	left, right := n.p.shapes[j.Left], n.p.shapes[j.Right]
-	for _, later := range []bool{false, true} { // what the query knew has the first choice
+	for _, later := range []bool{false, true} { // the columns that the query knew choose first
 		for i := len(s.using); i < len(s.names); i++ {
 			if (s.bound[i] == "") != later {
 				continue
@@ -238,7 +238,7 @@ func (n *naming) settle(f logical.FromItem) {
 	n.hide(j, s)
 }
 
-// aliased tells for each column whether the query named it.
+// aliased returns a function that reports whether the query named a column.
 func (n *naming) aliased(f logical.FromItem) func(int) bool {
 	var cols []logical.Col
 	switch t := f.(type) {
@@ -250,7 +250,7 @@ func (n *naming) aliased(f logical.FromItem) func(int) bool {
 	return func(i int) bool { return i < len(cols) && cols[i].Aliased }
 }
 
-// prefix says how the columns of a source print.
+// prefix sets the qualified names of a source's columns.
 func (n *naming) prefix(f logical.FromItem, s *shape, alias string) {
 	put := func(id expr.ColumnID, name string) {
 		n.p.bareNames[id], n.p.columns[id] = name, n.p.ident(name)
@@ -277,7 +277,7 @@ func (n *naming) prefix(f logical.FromItem, s *shape, alias string) {
 	}
 }
 
-// hide calls the columns under a join by its alias, but for what is printed within.
+// hide qualifies the columns under a join by its alias, except within the join itself.
 func (n *naming) hide(j *logical.Join, s *shape) {
 	within := &behind{map[expr.ColumnID]string{}, map[expr.Expr]string{}}
 	n.p.behind[j] = within

@@ -6,7 +6,7 @@ import (
 	"datapunk/sql/expr"
 )
 
-// simple tells whether an operand needs no parentheses under its parent: because it
+// simple reports whether an operand needs no parentheses under its parent: because it
 // has brackets of its own, the parent has, or precedence says the same.
 func (p *printer) simple(e, parent expr.Expr) bool {
 	switch n := p.spelt(e).(type) {
@@ -62,7 +62,7 @@ func (p *printer) simple(e, parent expr.Expr) bool {
 	return false
 }
 
-// junction tells AND, OR and NOT.
+// junction reports whether a node is AND, OR or NOT.
 func junction(parent expr.Expr) bool {
 	switch parent.(type) {
 	case *expr.And, *expr.Or, *expr.Not:
@@ -71,7 +71,7 @@ func junction(parent expr.Expr) bool {
 	return false
 }
 
-// bracketed tells the parents that surround their operands themselves.
+// bracketed reports whether a parent's syntax already delimits its operands.
 func bracketed(parent expr.Expr) bool {
 	switch n := parent.(type) {
 	case *expr.Call:

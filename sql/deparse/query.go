@@ -14,7 +14,7 @@ import (
 	"datapunk/types/format"
 )
 
-// nested prints a query within another, whose aliases it must not repeat.
+// nested prints a subquery, whose aliases must differ from those of the enclosing queries.
 func (p *printer) nested(q *logical.Query, columns []string, named bool) {
 	defer func(outer *unqualifiedView) { p.unqualified = outer }(p.unqualified)
 	p.unqualified = nil
@@ -27,8 +27,8 @@ func (p *printer) nested(q *logical.Query, columns []string, named bool) {
 	p.used, p.level, p.windows, p.beside = used, level, windows, beside
 }
 
-// query prints a query; columns rename its output, named says whether an output
-// column without a name of its own shows "?column?".
+// query prints a query. columns renames its output. If named is set, an output without a name of its own gets the alias
+// "?column?".
 func (p *printer) query(q *logical.Query, columns []string, named bool) {
 	if q.Command != logical.Select && q.Command != logical.Values {
 		p.fail("data-modifying statements")
@@ -252,7 +252,7 @@ func (p *printer) rows(rows [][]expr.Expr) {
 	}
 }
 
-// given prints a value of VALUES, which INSERT may leave to the default.
+// given prints a value in VALUES, which may be DEFAULT in an INSERT.
 func (p *printer) given(e expr.Expr) {
 	if _, is := e.(*expr.Default); is {
 		p.write("DEFAULT")
@@ -290,7 +290,7 @@ func (p *printer) targets(q *logical.Query, columns []string, named bool) {
 	}
 }
 
-// target prints an output column; side says that a set operation gives it its type.
+// target prints an output column. side says that a set operation determines its type.
 func (p *printer) target(t logical.Target, n int, columns []string, named, side bool) {
 	name := t.Name
 	if n <= len(columns) {
@@ -413,7 +413,7 @@ func (p *printer) groupBy(q *logical.Query) {
 	}
 }
 
-// groupItem prints an item of GROUP BY; a single key needs parentheses within GROUPING SETS alone.
+// groupItem prints an item of GROUP BY. A single key needs parentheses only within GROUPING SETS.
 func (p *printer) groupItem(q *logical.Query, g *logical.GroupItem, single bool) {
 	if g.Kind == logical.GroupKeys {
 		single = single && len(g.Keys) == 1
@@ -518,7 +518,7 @@ func (p *printer) locking(q *logical.Query) {
 	}
 }
 
-// lockedItems names the items of FROM that a clause locks, or that read what it locks.
+// lockedItems returns the names of the FROM items that a clause locks, or that contain what it locks.
 func (p *printer) lockedItems(from []logical.FromItem, l *logical.Locking) (list []string) {
 	for _, f := range from {
 		switch n := f.(type) {
@@ -590,12 +590,12 @@ func written(q *logical.Query) *logical.Query {
 	return q
 }
 
-// wrapped tells a side with clauses of its own after the SELECT.
+// wrapped reports whether an operand of a set operation has its own WITH, ORDER BY, LIMIT or locking clause.
 func wrapped(q *logical.Query) bool {
 	return len(q.CTEs) > 0 || len(q.OrderBy) > 0 || q.Limit != nil || q.LimitAll || q.Offset != nil || len(q.Locks) > 0
 }
 
-// branch prints one side: a set operation goes on at the same level.
+// branch prints one operand of a set operation. A nested set operation continues at the same level.
 func (p *printer) branch(q *logical.Query, columns []string, named bool) {
 	p.side = !p.stored() && !p.loose
 	switch {

@@ -2,7 +2,7 @@ package deparse
 
 import "datapunk/sql/expr"
 
-// rowSubquery prints (a, b) = (SELECT …), and tells whether e is such a comparison. It is bound as comparisons with the
+// rowSubquery prints (a, b) = (SELECT …), and reports whether e is such a comparison. It is bound as comparisons with the
 // fields of the subquery's row.
 func (p *printer) rowSubquery(e expr.Expr) bool {
 	if p.subplan != nil {

@@ -155,7 +155,7 @@ func (p *printer) tableFunctionRef(n *logical.FunctionRef, columns []string, ali
 	}
 }
 
-// otherNames tells whether columns of XMLTABLE got other names behind it.
+// otherNames reports whether columns of XMLTABLE got other names behind it.
 func otherNames(n *logical.FunctionRef, columns []string) bool {
 	for i, c := range n.Cols {
 		if c.Name != columns[i] {
