@@ -9,13 +9,13 @@ import (
 	"datapunk/types/vector"
 )
 
-// leastHashed is how many elements an array has to have before a table of them is worth its making.
+// leastHashed is the number of array elements from which building a hash table pays off.
 const leastHashed = 4
 
-// among finds values in an array by a hash table, as x = ANY ('{…}') and x <> ALL ('{…}') ask for with long lists.
+// among is a hash table of an array's elements, for x = ANY ('{…}') and x <> ALL ('{…}') with long lists.
 type among struct {
 	items *vector.Vector
-	slots []int32 // places in items plus one, 0 where a slot is free; their number is a power of two
+	slots []int32 // index into items plus 1, or 0 if free; the length is a power of two
 	hash  []uint64
 	nulls bool
 	equal kernel.Compare
@@ -79,7 +79,7 @@ func newAmong(items *array.Array, equal kernel.Compare, collation types.OID, env
 	return a, nil
 }
 
-// equalizer compares values of two types whose equal values have the same hash; nil if they are not of such types.
+// equalizer returns a comparison for two types whose equal values have equal hashes, and nil for other types.
 func equalizer(a, b *types.Type, collation types.OID) kernel.Compare {
 	a, b = a.Root(), b.Root()
 	switch {
@@ -105,7 +105,7 @@ func integer(v *vector.Vector, i int) int64 {
 	return vector.Of[int64](v)[i]
 }
 
-// find gives the slot of a value, or the free one where it belongs.
+// find returns the slot of a value, or the free one where it belongs.
 func (a *among) find(v *vector.Vector, i int, hash uint64) (at uint64, found bool) {
 	mask := uint64(len(a.slots) - 1)
 	for at = hash & mask; ; at = (at + 1) & mask {
@@ -119,7 +119,7 @@ func (a *among) find(v *vector.Vector, i int, hash uint64) (at uint64, found boo
 	}
 }
 
-// look sets the results of rows: whether they are among the items, or not where that is asked.
+// look sets each row's result by a lookup in the hash table, negated for <> ALL.
 func (s *anyAll) look(left *vector.Vector, sel []int32, rows int) {
 	if s.among.words != nil && !left.Const {
 		s.scan(left, sel)

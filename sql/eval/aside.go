@@ -15,23 +15,22 @@ import (
 	"datapunk/types/vector"
 )
 
-// A function may work on one long value for seconds, and few look whether the statement has been cancelled. So such a call
-// runs in a goroutine of its own, and is left behind when its statement ends first: it comes to its end soon, and nobody
-// wants to know of what.
+// A function may work on one large value for seconds, and few check for cancellation. So such a call runs in its own goroutine,
+// and is abandoned if its statement ends first. It then runs to completion, and its result is discarded.
 //
-// That is for work that has all it needs for itself: immutable functions ask nothing of the session, their arguments are
-// held (vector.Held), and the vector for the result is theirs until they are done. Functions that are stable only because settings
-// say how values look get a copy of these (detached).
+// That requires the call to be self-contained. An immutable function needs nothing from the session, its arguments are private
+// (Vector.CopyRow), and it owns its result vector until it is done. A function that is stable only because of output settings
+// gets a copy of those (detached).
 
-// leaves tells whether there is a way to leave work behind.
+// leaves reports whether calls can be abandoned in this environment.
 func (e *Env) leaves() bool { return e.Env != nil && e.Aside != nil && e.Context != nil }
 
-// parts tells whether a call for these rows is to be done aside; size is how long its arguments are.
+// parts reports whether the call for these rows should run in its own goroutine. size is the total length of its arguments.
 func (s *call) parts(sel []int32, size int) bool {
 	return size >= budget.Large && len(sel) == 1 && s.env.leaves() && leavable(s.fn, s.vals)
 }
 
-// leavable tells whether a function can go on with these arguments when its session does something else.
+// leavable reports whether a function can keep running with these arguments while its session moves on.
 func leavable(fn *function.Func, args []*vector.Vector) bool {
 	if fn.OID >= desc.FirstUser {
 		return false
@@ -40,13 +39,13 @@ func leavable(fn *function.Func, args []*vector.Vector) bool {
 		(fn.Prints() || bySearch[fn.Name]) && !slices.ContainsFunc(args, func(v *vector.Vector) bool { return v != nil && !function.SelfContained(v.Type) })
 }
 
-// bySearch are the stable functions that may work long, and ask the session for its text search too.
+// bySearch lists the stable functions that may run for long, and also need the session's text search objects.
 var bySearch = map[string]bool{
 	"to_tsvector": true, "json_to_tsvector": true, "jsonb_to_tsvector": true, "ts_headline": true, "ts_match_tt": true, "ts_match_tq": true,
 	"to_tsquery": true, "plainto_tsquery": true, "phraseto_tsquery": true, "websearch_to_tsquery": true,
 }
 
-// detached is what work that may be left behind has of the session. After end it gets nothing more from there.
+// detached returns the environment for a call that may be abandoned. After end is called, it no longer reaches the session.
 func (e *Env) detached() (env *function.Env, end func()) {
 	search := &lentSearch{Search: e.Search}
 	env = &function.Env{Context: function.Pinned(e.Context), Search: search, ASCIICase: e.ASCIICase, DefaultCollation: e.DefaultCollation, Ctype: e.Ctype}
@@ -65,7 +64,7 @@ func (e *Env) detached() (env *function.Env, end func()) {
 	return env, search.end
 }
 
-// Formats are the session's formats for work on row i of v by function.Apart.
+// Formats are the session's formats for work on row i of v by function.AbandonableOnRow.
 func (e *Env) Formats(v *vector.Vector, i int) *format.Context {
 	if !function.IsLong(v, i) {
 		return e.Format
@@ -128,8 +127,8 @@ func (e *Env) StartSet(fn *function.Func, c *function.Call, args []*vector.Vecto
 	return rows, nil
 }
 
-// watched calls a kernel that may make long values of short arguments. It says so when it asks for their memory, and those
-// rows are computed aside.
+// watched calls a kernel that may produce large values from small arguments. The kernel signals that when it reserves their
+// memory, and those rows are then computed in their own goroutine.
 func (s *call) watched(sel []int32) error {
 	for len(sel) > 0 {
 		s.run.Watched = true

@@ -21,7 +21,8 @@ type span struct{ low, high int64 }
 // none has no value.
 var none = span{1, 0}
 
-// between tests the first of some conditions, as far as they are such bounds, and tells how many that were.
+// between evaluates the leading conditions that are such bounds, and returns the remaining rows and the number of conditions
+// done.
 func between(conds []*Eval, b *vector.Batch, sel, out []int32) (left []int32, done int) {
 	var of *vector.Vector
 	all := span{math.MinInt64, math.MaxInt64}
@@ -53,7 +54,7 @@ func between(conds []*Eval, b *vector.Batch, sel, out []int32) (left []int32, do
 	return left, done
 }
 
-// bound gives the column of a condition and the values that meet it, or nil if it is no such bound.
+// bound returns the column of a condition and the values that meet it, or nil if it is no such bound.
 func bound(cond step, b *vector.Batch) (*vector.Vector, span) {
 	c, ok := cond.(*call)
 	if !ok || len(c.args) != 2 || c.fn.OID >= desc.FirstUser || c.fn.Return != types.BoolType || len(c.fn.Args) != 2 {
@@ -116,7 +117,8 @@ func inUnits(column, constant *vector.Vector, a, b *types.Type) (floor, ceiling 
 	return 0, 0, false
 }
 
-// inSpan puts the rows whose values lie in a span into out, which may share sel's memory. It has no branch, which would be guessed wrong often.
+// inSpan writes the rows whose values are within a span to out, which may alias sel. It is branch-free, to avoid
+// mispredictions.
 func inSpan[T int16 | int32 | int64](values []T, s span, sel, out []int32) []int32 {
 	low, width, n := uint64(s.low), uint64(s.high)-uint64(s.low), 0
 	if out = out[:len(sel)]; vector.IsSequence(sel) {

@@ -9,9 +9,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// byCode remembers what a step gave for each code of a dictionary (vector.Dictionary), so that a pattern is matched once for
-// each different text and not for each row. A code is computed at the first row that has it: no value is looked at that no
-// selected row has.
+// byCode memoizes a step's result for each code of a vector.Dictionary, so that a pattern, for example, is matched once for
+// each distinct text. A code is computed at the first selected row that has it, so unselected values are never evaluated.
 type byCode struct {
 	of        *vector.Dictionary
 	period    uint64  // in which the results were computed, see call.period
@@ -20,10 +19,10 @@ type byCode struct {
 	truths    []uint8 // by code: 0 or 1 for a result that is false or true, else undecided or nullTruth
 	values    *vector.Vector
 	n         int                // of them
-	own       *vector.Dictionary // of the results, whose codes are their places
+	own       *vector.Dictionary // the dictionary of the results, whose codes are their indexes
 	fresh, at []int32
 	scratch   []byte
-	spent     int // on emptying places, less what the rows since have made up for
+	spent     int // the cost of clearing places, minus what later rows have saved
 }
 
 const (
@@ -32,19 +31,20 @@ const (
 	nullTruth = 4
 )
 
-// never stands for the memory of a step that is not to remember.
+// never is the sentinel for a step that must not memoize.
 var never = &byCode{}
 
 const (
 	// mostConstant and mostRemembered bound the bytes of a step's other arguments, and of the results that it keeps.
 	mostConstant   = 64 << 10
 	mostRemembered = 4 << 20
-	// placesPerRow is how many places can be emptied in the time of one row's call; a step gives up when it has emptied mostSpent more.
+	// placesPerRow is the number of places that can be cleared in the time of one row's call. A step stops memoizing once it
+	// has wasted mostSpent places.
 	placesPerRow = 64
 	mostSpent    = 1 << 20
 )
 
-// pure tells the server's own functions that give the same for the same within a statement. Nobody can count their calls.
+// pure reports whether f is a built-in function that is not volatile, so that the number of its calls cannot be observed.
 func pure(f *function.Func) bool {
 	return f.OID < desc.FirstUser && f.Volatility != function.Volatile
 }
@@ -170,7 +170,7 @@ func (m *byCode) recall(codes, sel []int32, n int, out *vector.Vector) bool {
 	return true
 }
 
-// look finds the place of each row's result, and lists the rows whose results are still to be put there.
+// look finds the index of each row's result, and lists the rows whose results must still be computed.
 func (m *byCode) look(codes, sel []int32, n int) {
 	if len(m.at) < n {
 		m.at = make([]int32, max(n, vector.Size))

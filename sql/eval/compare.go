@@ -74,7 +74,7 @@ type nullIf struct {
 	hold *held
 }
 
-// held passes a vector computed before to a step that stands for it.
+// held is a step that returns a vector which was computed earlier.
 type held struct{ v *vector.Vector }
 
 func (s *held) eval(*vector.Batch, []int32) (*vector.Vector, error) { return s.v, nil }
@@ -197,7 +197,7 @@ type anyAll struct {
 	from  *vector.Vector // the constant array that items come from
 	run   uint64         // for which it is constant
 	items *array.Array
-	row   array.Array // of the row at hand
+	row   array.Array // the current row's array
 	// equal compares where the operator is equality for ANY, or its negation for ALL; long constant arrays are hashed then.
 	equal  kernel.Compare
 	under  types.OID
@@ -266,7 +266,7 @@ func (s *anyAll) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	return s.rows(b, left, arrays, sel, rowsFor(b, sel), failed)
 }
 
-// rows compares some of n rows whose operands are there. failed is the error of a later row.
+// rows compares the selected rows, whose operands are already evaluated. failed is the error of a later row.
 func (s *anyAll) rows(b *vector.Batch, left, arrays *vector.Vector, sel []int32, n int, failed *vector.RowError) (_ *vector.Vector, err error) {
 	s.out.Init(types.BoolType, n)
 	if len(sel) == 0 {
@@ -330,13 +330,14 @@ func (s *anyAll) rows(b *vector.Batch, left, arrays *vector.Vector, sel []int32,
 	return result(&s.out, failed)
 }
 
-// lasts tells whether the array is the same for the batches to come: of one execution, if it is a parameter.
+// lasts reports whether the array stays the same for later batches: always if it is constant, and within one execution if it is
+// a parameter.
 func (s *anyAll) lasts() bool {
 	_, ok := s.array.(*param)
 	return ok && s.op.env.Execution != 0 || fixed([]step{s.array})
 }
 
-// seek goes through the items for one row, which is done before a table of them were made.
+// seek searches the items linearly for one row, which is faster than building a hash table.
 func (s *anyAll) seek(left *vector.Vector, i int, items *array.Array) {
 	if left.Null(i) && items.N > 0 {
 		s.out.SetNull(i)
@@ -357,7 +358,7 @@ func (s *anyAll) seek(left *vector.Vector, i int, items *array.Array) {
 	}
 }
 
-// lookEvery is how many items rows are compared with between two looks whether the statement is to stop.
+// lookEvery is the number of items compared between checks for cancellation.
 const lookEvery = 64
 
 // test compares rows with the items until each is decided.

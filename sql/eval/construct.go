@@ -20,7 +20,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// evalAll computes every operand and returns the rows that all of them are good for.
+// evalAll evaluates every operand, and returns the rows for which all succeeded.
 func evalAll(args []step, b *vector.Batch, sel []int32) ([]*vector.Vector, *vector.RowError, []int32, error) {
 	vals := make([]*vector.Vector, len(args))
 	var failed *vector.RowError
@@ -346,7 +346,7 @@ func (s *subscript) element(a *array.Array, subscripts []int32, i int) {
 	}
 }
 
-// json is one for the keys and elements of a jsonb.
+// json evaluates the subscripts of a jsonb for one row.
 func (s *subscript) json(v *vector.Vector, upper []*vector.Vector, value *vector.Vector, i int) error {
 	path := make([]string, len(upper))
 	for k, u := range upper {
@@ -516,7 +516,7 @@ func (s *cast) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	if len(sel) > 0 && v.Const {
 		sel = sel[:1]
 		defer func() {
-			// The one row computed stands for all.
+			// The single computed row becomes a constant.
 			if sel[0] != 0 {
 				s.out.Set(0, &s.out, int(sel[0]))
 			}
@@ -551,7 +551,7 @@ func (s *cast) one(v *vector.Vector, i int) error {
 			s.out.SetBytes(i, s.buffer)
 			return nil
 		}
-		if v.Phys() == types.Bytes { // its text, and what is made of that
+		if v.Phys() == types.Bytes { // its text, and the value parsed from that
 			if err := budget.Check(grows * int64(v.Len(i))); err != nil {
 				return err
 			}
@@ -625,7 +625,7 @@ func (s *cast) parse(text string, i int) error {
 	return err
 }
 
-// relayout copies an integer between widths; oid and its kin are unsigned.
+// relayout copies an integer to another width. oid and related types are unsigned.
 func relayout(out *vector.Vector, i int, v *vector.Vector) {
 	var n int64
 	k := v.Index(i)

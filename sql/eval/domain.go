@@ -6,7 +6,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// toDomain brings values to a domain, whose constraints they must satisfy; nulls too.
+// toDomain checks values, including nulls, against a domain's constraints.
 type toDomain struct {
 	arg step
 	t   *types.Type

@@ -1,20 +1,16 @@
-// Package eval computes typed expressions over batches.
+// Package eval is the vectorized expression evaluator.
 //
-// Compile turns an expression into a tree of steps, each with a vector of its own
-// for results; a step works on the selected rows of a batch at once. The steps are
-// state: one Eval belongs to one operator of one execution.
+// Compile turns an expression into a tree of steps. Each step owns a result vector, and processes all selected rows of a batch
+// at once. Steps are stateful, so an Eval belongs to one operator of one execution.
 //
 // Invariants:
 //
-//	E1  Only selected rows are computed; what a result vector holds elsewhere is
-//	    unspecified.
-//	E2  An error belongs to a row (vector.RowError): the result is good for the
-//	    selected rows before it. AND, OR, CASE and COALESCE compute an operand only
-//	    for the rows that need it, so that an error there is the row's own.
-//	E3  An expression that calls a volatile function is computed row by row, its
-//	    operands from left to right.
-//	E4  An uncorrelated subquery has one value in an execution, however many
-//	    expressions were compiled with it.
+//	E1  Only selected rows are computed. The other rows of a result are unspecified.
+//	E2  An error belongs to a row (vector.RowError), and the result is valid for the selected rows before it.
+//	    AND, OR, CASE and COALESCE evaluate an operand only for the rows that need it, so they raise no error
+//	    that row-at-a-time evaluation would not.
+//	E3  An expression that calls a volatile function is evaluated row by row, and its operands from left to right.
+//	E4  An uncorrelated subquery has one value in an execution, however many compiled expressions contain it.
 //	E5  No intermediate result exceeds the limit of Env.Batches by much more than one value (chunk.go).
 package eval
 
@@ -37,15 +33,15 @@ import (
 	"datapunk/types/vector"
 )
 
-// Layout says in which column of a batch a ColumnID is.
+// Layout maps each ColumnID to its column in a batch.
 type Layout map[expr.ColumnID]int
 
-// Env is what expressions see besides the batch.
+// Env is the environment of an expression, apart from the batch.
 type Env struct {
 	*function.Env
 	// Params are the values of $1, $2 …, as constant vectors.
 	Params []*vector.Vector
-	// Arrays are those of the parameters that are taken apart, nil for others: subscripts of the parameter read them there.
+	// Arrays has the decoded form of array parameters, and nil for the others. Subscripts of such a parameter read it there.
 	Arrays []*array.Array
 	// Outer holds the columns of outer rows, as constant vectors.
 	Outer map[expr.ColumnID]*vector.Vector
@@ -75,35 +71,35 @@ type Subplan interface {
 	Run(fn func(*vector.Batch) (bool, error)) error
 	// Set is another way to answer the subquery, nil if there is none.
 	Set() Set
-	// Beside is the subplan for another goroutine, once its set is made. That one is never run.
+	// Beside returns a copy of the subplan for another goroutine, once its set is built. The copy is never run.
 	Beside() Subplan
 }
 
-// Set is the values by which a subquery is answered without a run for each row.
+// Set is a hashed subplan: a table of a subquery's values, which answers it without a run for each row.
 type Set interface {
-	// Left are the values to look up, of the row at hand.
+	// Left returns the expressions whose values are looked up for each row.
 	Left() []expr.Expr
-	// After is how many runs cost as much as making the set.
+	// After returns the number of runs that cost as much as building the set.
 	After() int
 	// Make makes the set, unless that was done before. Find does so too.
 	Make() error
 	// Spilled reports whether Make has written the set to a temporary file, which only one goroutine can read.
 	Spilled() bool
-	// Find gives a negative number for each row whose keys are not there.
+	// Find looks up each row's keys. The result is negative for keys that are not in the set.
 	Find(keys []*vector.Vector, n int, sel []int32) ([]int32, error)
 	// Values are the answers by the numbers that Find gives; nil if being there is all.
 	Values() *vector.Vector
-	// None gives the answer for keys that are not there, if there are values; nil: any run does.
+	// None returns the subplan that yields the value for keys that are not in the set. If it is nil, any run yields that.
 	None() (Subplan, error)
-	// Nulls and Empty tell whether a value is null, and whether there is no row.
+	// Nulls reports whether the set contains a null, and Empty whether it has no rows.
 	Nulls() bool
 	Empty() bool
 }
 
 // PartialMatcher is a Set of rows with several columns that can compare them with nulls on either side.
 type PartialMatcher interface {
-	// PartialMatches takes rows whose keys are not in the set. It returns those that equal one of its rows in all columns
-	// where neither is null, and, in order, those for which it cannot tell.
+	// PartialMatches takes rows whose keys are not in the set. It returns those that equal one of its rows in all columns where
+	// neither is null and, in order, those for which it cannot decide.
 	PartialMatches(keys []*vector.Vector, n int, sel []int32) (matched, unknown []int32, err error)
 }
 
@@ -113,14 +109,14 @@ type Eval struct {
 	env      *Env
 	scalar   scalar // root, once First was called
 	volatile bool
-	acts     bool // it calls functions that may do something, or see what others did
+	acts     bool // it calls functions that have or observe side effects
 	output
 	subqueries []*subquery
 	chunk      int // rows that are evaluated at once; 0 means all
 	fit        int // see Fit; 0 unless the expression makes strings
 }
 
-// step is one node at run time.
+// step is a node of a compiled expression.
 type step interface {
 	// eval returns a vector with the selected rows' values. With an error that is
 	// a *vector.RowError, rows before the error's are good.
@@ -132,7 +128,7 @@ func Compile(e expr.Expr, layout Layout, env *Env) (*Eval, error) {
 	return (&compiler{layout: layout, env: env}).whole(e)
 }
 
-// CompileRow prepares expressions of which each is computed once for each row. Nil ones stay nil.
+// CompileRow compiles expressions that are each evaluated once for each row. Nil entries stay nil.
 func CompileRow(list []expr.Expr, layout Layout, env *Env) ([]*Eval, error) {
 	out, shared := make([]*Eval, len(list)), map[*expr.Subquery]*assigned{}
 	for i, e := range list {
@@ -168,8 +164,8 @@ func (c *compiler) whole(e expr.Expr) (*Eval, error) {
 	return out, nil
 }
 
-// InTurn tells expressions of which several call functions that may see what those of the others did, as nextval and currval:
-// they are to be computed row by row.
+// InTurn reports whether several of the expressions call functions that may observe each other's effects, such as nextval and
+// currval. They must then be evaluated row by row.
 func InTurn(list []*Eval) bool {
 	n := 0
 	for _, e := range list {
@@ -180,13 +176,13 @@ func InTurn(list []*Eval) bool {
 	return n > 1
 }
 
-// Volatile tells whether an expression calls a volatile function.
+// Volatile reports whether an expression calls a volatile function.
 func Volatile(e expr.Expr) bool {
 	return expr.Calls(e, func(f *function.Func) bool { return f.Volatility == function.Volatile })
 }
 
-// alone tells a single call of a built-in volatile function, such as nextval in a column's default: the function takes the
-// rows in order itself.
+// alone reports whether e is a single call of a built-in volatile function, such as nextval in a column default. Its kernel
+// processes the rows in order itself.
 func alone(e expr.Expr) bool {
 	if c, ok := e.(*expr.Cast); ok {
 		e = c.Arg
@@ -260,7 +256,8 @@ func whereTrue(v *vector.Vector, sel []int32, out []int32) []int32 {
 	}
 	values, mask := vector.Of[bool](v), v.Mask()
 	if !v.Const && cap(out) >= len(sel) {
-		// Without a branch, which would be guessed wrong half of the time. out may be in the memory of sel, of which it has no more.
+		// This is branch-free, since a branch would be mispredicted half of the time. out may alias sel, since it never gets
+		// ahead of it.
 		ones, n := vector.Of[uint8](v), 0
 		if out = out[:len(sel)]; vector.IsSequence(sel) {
 			done, selected := simd.SelectTrue(out, values[:len(sel)])
@@ -301,9 +298,8 @@ func before(sel []int32, row int) []int32 {
 	return sel
 }
 
-// upTo evaluates s over the selected rows. Where a row fails, the rows from it on
-// leave the selection and failed becomes its error: an earlier failure was of a later
-// row, which is out already. What it returns as an error is one of no row.
+// upTo evaluates s over the selected rows. If a row fails, it removes that row and the later ones from the selection, and sets
+// failed. Any previous failure was at a later row, which was already removed. The returned error belongs to no row.
 func upTo(s step, b *vector.Batch, sel *[]int32, failed **vector.RowError) (*vector.Vector, error) {
 	v, err := s.eval(b, *sel)
 	if err == nil {
@@ -325,7 +321,7 @@ func result(v *vector.Vector, failed *vector.RowError) (*vector.Vector, error) {
 	return v, nil
 }
 
-// rows is how many rows a result vector needs.
+// rowsFor returns the capacity that a result vector needs.
 func rowsFor(b *vector.Batch, sel []int32) int {
 	n := b.N
 	if len(sel) > 0 {
@@ -464,7 +460,7 @@ type constant struct{ v *vector.Vector }
 
 func (s *constant) eval(*vector.Batch, []int32) (*vector.Vector, error) { return s.v, nil }
 
-// frozen is what depends on constants alone. It is computed when the first row asks for it.
+// frozen is a step that depends only on constants. It is evaluated once, when the first row needs it.
 type frozen struct {
 	step
 	t   *types.Type
@@ -560,7 +556,7 @@ type call struct {
 	env       *Env
 	stable    bool // constant arguments give a constant result
 	expensive bool // a row may take long
-	step      int  // how many rows take little time, where they may take long
+	step      int  // the number of rows to process at once, if they may be slow
 	makes     bool // values of any length
 	width     int  // average bytes of the last results
 	coded     *byCode
@@ -580,8 +576,8 @@ func (c *compiler) call(n *expr.Call) (step, error) {
 	return c.callOn(n, args...)
 }
 
-// callOn is a call whose arguments are compiled already: who needs the value of one too holds it for the call, so
-// that it is computed once, however deep such expressions lie in each other.
+// callOn compiles a call whose arguments are already compiled. A caller that also needs an argument's value passes it as a held
+// step, so that it is evaluated only once however deeply such expressions nest.
 func (c *compiler) callOn(n *expr.Call, args ...step) (step, error) {
 	if n.Func == expr.Masked {
 		return &masked{args[0], args[1]}, nil
@@ -637,7 +633,7 @@ func (s *call) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	return s.rows(b, sel, n, constant, failed)
 }
 
-// rows calls the function for some of n rows whose arguments are there. failed is the error of a later row.
+// rows calls the function for the selected rows, whose arguments are already evaluated. failed is the error of a later row.
 func (s *call) rows(b *vector.Batch, sel []int32, n int, constant bool, failed *vector.RowError) (*vector.Vector, error) {
 	s.out.Init(s.run.Return, n)
 	all := s.speculates(sel, n)
@@ -700,7 +696,7 @@ func (s *call) speculates(sel []int32, n int) bool {
 	return !a.Const && a.Cap() >= n && (b.Const || b.Phys() == a.Phys() && b.Cap() >= n) && len(s.vals) <= 2
 }
 
-// long tells the types whose values have any length.
+// long reports whether a type's values can be of any length.
 func long(t *types.Type) bool { return t.Phys == types.Bytes || t.Phys == types.Numeric }
 
 // compute runs the kernel. Where rows may take long it gets no more at once than take some
@@ -716,7 +712,7 @@ func (s *call) compute(sel []int32) error {
 		most = batches.Rows(most, s.width)
 	}
 	for _, v := range s.vals {
-		if s.makes && v != nil && v.Const { // each result may be as long, and memory is asked for with each step
+		if s.makes && v != nil && v.Const { // each result may be that long, and memory is reserved for each step
 			most = batches.Rows(most, v.HeapBytes())
 		}
 	}
@@ -749,10 +745,10 @@ func (s *call) compute(sel []int32) error {
 	}
 }
 
-// grows is how many bytes a function may need for one of its arguments: it makes a value, which the vector of results copies.
+// grows is the memory that a function may need for each byte of an argument: it builds a value, which the result vector copies.
 const grows = 2
 
-// apply calls the kernel for some rows, if there is memory for what it makes.
+// apply calls the kernel for some rows, after checking that there is memory for its results.
 func (s *call) apply(sel []int32) (err error) {
 	size := 0
 	if s.expensive {
@@ -762,7 +758,7 @@ func (s *call) apply(sel []int32) (err error) {
 			}
 		}
 	}
-	if size >= budget.Large && len(sel) > 1 && s.hasLong(sel) { // each may be left behind
+	if size >= budget.Large && len(sel) > 1 && s.hasLong(sel) { // each call may be abandoned
 		for k := 0; k < len(sel) && err == nil; k++ {
 			if err = cmp.Or(s.env.Interrupt(), full(&s.out, sel[k])); err == nil {
 				err = s.apply(sel[k : k+1])
@@ -794,7 +790,7 @@ func (s *call) apply(sel []int32) (err error) {
 	return err
 }
 
-// weight is about how many bytes some rows of a vector have, or more.
+// weight returns an estimate, erring high, of the bytes in some rows of a vector.
 func weight(v *vector.Vector, sel []int32) int {
 	size := v.HeapBytes()
 	if v.Phys() == types.Bytes && size+v.LentBytes() >= budget.Large {
@@ -809,7 +805,7 @@ func weight(v *vector.Vector, sel []int32) int {
 	return size
 }
 
-// hasLong tells whether one of the rows has a long argument of its own.
+// hasLong reports whether one of the rows has a long argument of its own.
 func (s *call) hasLong(sel []int32) bool {
 	for _, v := range s.vals {
 		if v != nil && !v.Const && slices.ContainsFunc(sel, func(i int32) bool { return function.IsLong(v, int(i)) }) {
@@ -819,7 +815,7 @@ func (s *call) hasLong(sel []int32) bool {
 	return false
 }
 
-// firstRow is where the error of a constant stands: at the first row that counts.
+// firstRow returns the first selected row, to which the error of a constant is attributed.
 func firstRow(b *vector.Batch) int {
 	if len(b.Sel) > 0 {
 		return int(b.Sel[0])

@@ -13,7 +13,7 @@ import (
 // Values of some types are arrays of a fixed length, numbered from 0: a name of 64 bytes, a point or line
 // of floats, a segment or box of points.
 
-// nameLength is how many bytes a name has, zero past its end.
+// nameLength is the size of a name in bytes, including the zero padding.
 const nameLength = 64
 
 // fixed gives an element of such an array, or the array with another one.

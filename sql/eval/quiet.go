@@ -8,7 +8,7 @@ import (
 	"datapunk/types/collate"
 )
 
-// Quiet tells a condition that cannot fail. It may be tested earlier than it is written, or on more rows.
+// Quiet reports whether a condition cannot fail. It may then be evaluated earlier than written, or on more rows.
 func Quiet(e expr.Expr) bool {
 	ok := true
 	expr.Walk(e, func(e expr.Expr) bool {
@@ -26,7 +26,7 @@ func Quiet(e expr.Expr) bool {
 	return ok
 }
 
-// wellFormed tells LIKE with a constant pattern that has no escapes: the last one might stand alone.
+// wellFormed reports whether a call is LIKE with a constant pattern without escapes. A trailing escape would be an error.
 func wellFormed(n *expr.Call) bool {
 	if len(n.Args) != 2 || !strings.HasSuffix(n.Func.Name, "like") || collate.Loose(uint32(n.Under())) {
 		return false

@@ -50,7 +50,7 @@ func (s *subquery) initPlan() *subquery {
 	return s
 }
 
-// input is a column of the batch that the subquery sees, and its place.
+// input is an outer column that the subquery references, with its index in the batch.
 type input struct {
 	id    expr.ColumnID
 	place int
@@ -87,10 +87,10 @@ func (c *compiler) subquery(n *expr.Subquery) (step, error) {
 	return a, nil
 }
 
-// Settled is what other goroutines need to know of some subqueries, which only the session's may run.
+// Settled has the results of subqueries for parallel workers, since only the session's goroutine may run them.
 type Settled struct {
 	Values map[*expr.Subquery]*vector.Vector // of those that depend on no row
-	Sets   map[*expr.Subquery]Subplan        // of ANY and ALL, whose sets are made
+	Sets   map[*expr.Subquery]Subplan        // for ANY and ALL, with their sets built
 }
 
 var errSpilled = errors.New("eval: a set in a temporary file cannot be shared")
@@ -123,13 +123,12 @@ func (e *Eval) Settle(into Settled) error {
 	return nil
 }
 
-// assigned is the subquery of SET (a, b) = (SELECT …): it is run once for a row, of which each
-// column reads its part once.
+// assigned is the subquery of SET (a, b) = (SELECT …). It runs once for each row, and each column reads its field once.
 type assigned struct {
 	*subquery
 	readers int
 	rows    vector.Vector
-	left    []int  // how many columns have still to read a row
+	left    []int  // the number of columns that have yet to read each row
 	unread  int    // the sum of left
 	run     uint64 // the execution that all this is of
 }
@@ -305,7 +304,7 @@ func avoidable(err error) bool {
 	return class == "21" || class == "22" || class == "53"
 }
 
-// one runs the subquery for the outer values at hand and writes row i.
+// one runs the subquery for the current outer values, and writes row i.
 func (s *subquery) one(out *vector.Vector, i int) error {
 	switch s.n.Kind {
 	case expr.Exists:
@@ -348,7 +347,7 @@ func (s *subquery) collect(out *vector.Vector, i int) error {
 	var arrays []*vector.Vector
 	n := 0
 	var grown budget.Growth
-	const each = 16 // bytes of an element beside its heap
+	const each = 16 // bytes for an element, apart from its heap
 	err := s.plan.Run(func(b *vector.Batch) (bool, error) {
 		v := b.Cols[0]
 		if err := grown.Add(2 * (v.HeapBytes() + each*b.Rows())); err != nil { // once more for the array
@@ -496,8 +495,8 @@ func (s *subquery) look(b *vector.Batch, sel []int32) (rest []int32, failed *vec
 	return rest, failed, err
 }
 
-// values answers rows by the values of a set. Those whose keys are not there have all the same
-// answer, that of an aggregate over no rows: the first of them, returned, is to find it.
+// values answers rows from the values of a set. All rows whose keys are missing have the same answer, that of an aggregate over
+// no rows. It returns the first of them, for which the caller runs the subquery.
 func (s *subquery) values(values *vector.Vector, found, sel []int32) (rest []int32) {
 	for k, i := range sel {
 		switch {

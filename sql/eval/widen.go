@@ -8,9 +8,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// widen brings a value to the wider type with which it is compared, and keeps its place
-// in the order: a moment past the type's range comes behind all that are within it, and is
-// no error.
+// widen converts a value to the wider type with which it is compared, preserving order. A date beyond that type's range is no
+// error, and sorts after all values within it.
 type widen struct {
 	arg step
 	t   *types.Type

@@ -69,7 +69,7 @@ func (s *markup) one(vals []*vector.Vector, i int) (err error) {
 	return err
 }
 
-// changed is what becomes of one value. IS DOCUMENT is true if any text is left.
+// changed computes a construct with a single operand. IS DOCUMENT is true if the result is not empty.
 func (s *markup) changed(vals []*vector.Vector, i int) (string, error) {
 	text := vals[0].String(i)
 	switch s.n.Op {
@@ -92,7 +92,7 @@ func (s *markup) changed(vals []*vector.Vector, i int) (string, error) {
 	return text, nil
 }
 
-// check tells whether a text is well-formed.
+// check returns an error unless a text is well-formed.
 func (s *markup) check(v *vector.Vector, i int, document, warns bool) error {
 	warn := s.env.Formats(v, i).Warn
 	if !warns {
@@ -114,7 +114,7 @@ func concat(vals []*vector.Vector, i int) (text string, null bool) {
 	return xml.Concat(parts), len(parts) == 0
 }
 
-// element is XMLELEMENT: attributes, then what is in it.
+// element evaluates XMLELEMENT, whose arguments are the attributes and then the content.
 func (s *markup) element(vals []*vector.Vector, i int) (string, error) {
 	dst := append([]byte{'<'}, s.n.Name...)
 	for k, name := range s.n.Names {
