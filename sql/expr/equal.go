@@ -8,7 +8,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Equal tells whether two expressions mean the same: the same nodes, columns and
+// Equal reports whether two expressions mean the same: the same nodes, columns and
 // constants. Subqueries are equal only if they are the same object.
 func Equal(a, b Expr) bool {
 	stack.Poll()

@@ -1,10 +1,8 @@
-// Package expr is typed scalar expressions: what is left of a parse tree's
-// a_expr once every name, type, cast and function is resolved.
+// Package expr defines typed scalar expressions, in which the binder has resolved every name, type, cast and function.
 //
-// Expressions are immutable and carry no run-time state; sql/eval compiles them.
-// A column is named by a ColumnID that is unique within a statement, wherever the
-// expression is moved to; a subquery is an opaque reference to a plan of
-// sql/logical.
+// Expressions are immutable and have no run-time state; sql/eval compiles them. A column is identified by a ColumnID that is
+// unique within a statement, so an expression stays valid wherever the planner moves it. A subquery holds an opaque reference
+// to a logical.Query.
 package expr
 
 import (
@@ -16,7 +14,7 @@ import (
 // ColumnID names a column within one statement; 0 is none.
 type ColumnID int32
 
-// Expr is one node.
+// Expr is a node of an expression tree.
 type Expr interface {
 	Type() *types.Type
 	Mod() int32           // typmod, -1 none
@@ -53,7 +51,7 @@ type (
 	Const struct {
 		Typing
 		Value *vector.Vector
-		// Position of a string without type in the statement, plus 1, for errors; 0 unknown.
+		// Position is the byte offset plus 1 of an untyped string literal, for errors. It is 0 if unknown.
 		Position int32
 	}
 
@@ -78,7 +76,7 @@ type (
 		Args     []Expr
 		Operator types.OID // pg_operator, if written as an operator
 		Variadic bool      // the last argument is an array given with VARIADIC
-		Defaults int       // so many of the last arguments were left out
+		Defaults int       // the number of trailing arguments that were omitted
 		Named    *Notation // if arguments were given by name, else nil
 		Form     Form      // how it was written, for printing
 		Keyword  string    // of AsKeyword: CURRENT_DATE, LOCALTIME(3) …
@@ -132,8 +130,8 @@ type (
 		Not  bool
 	}
 
-	// Case is CASE; Arg, if there, is what each When compares (through a
-	// CaseValue in its condition).
+	// Case is a CASE expression. In the simple form, Arg is the operand, which the condition of each When references as a
+	// CaseValue.
 	Case struct {
 		Typing
 		Arg   Expr
@@ -203,11 +201,10 @@ type (
 		Fields []Expr
 		Names  []string
 		Form   Form
-		// Whole tells that the fields are all columns of one FROM item, which was named.
+		// Whole is set for a whole-row reference: the fields are all the columns of one named FROM item.
 		Whole bool
-		Item  string // what that is called
-		// Of, if set, is null where an outer join gives no row: the value is null then,
-		// and not a row of nulls.
+		Item  string // the name of that item
+		// Of, if set, is null where an outer join has no match. The value is then NULL rather than a row of nulls.
 		Of Expr
 	}
 
@@ -232,14 +229,15 @@ type (
 		Typing
 		Kind  SubqueryKind
 		Query any // *logical.Query
-		// Tests compare, for Any and All: each sees the outer operand and the
-		// subquery's output column as Column.
+		// Tests are the comparisons of Any and All. Each references an outer operand, and an output of the subquery as a
+		// Column.
 		Tests []Expr
 		Left  []Expr // outer operands of Tests, for printing
 		Op    string
 		// Outer lists the columns of outer queries that Query mentions.
 		Outer []ColumnID
-		// Assigned tells SET (a, b) = (SELECT …), of which each column reads its part once for a row.
+		// Assigned marks the subquery of SET (a, b) = (SELECT …). It is evaluated once for a row, and each column reads its
+		// field.
 		Assigned bool
 	}
 
@@ -280,21 +278,21 @@ type (
 		Position int32 // of the first argument, for errors; 0 unknown
 	}
 
-	// XML is SQL/XML's own syntax: XMLELEMENT(…) and its kin, and IS DOCUMENT.
+	// XML is a SQL/XML construct, such as XMLELEMENT or IS DOCUMENT.
 	XML struct {
 		Typing
 		Op XMLOp
-		// Name is that of the element or instruction, Names are those of the first Args: attributes, or elements of XMLFOREST. All
-		// are XML names, which SQL names became.
+		// Name is the name of the element or processing instruction. Names are those of the leading Args: attributes, or the
+		// elements of XMLFOREST. All have been converted from SQL identifiers to XML names.
 		Name  string
 		Names []string
 		// Args of XMLROOT are the value and its version, null without one.
 		Args []Expr
-		// Document: XMLPARSE and XMLSERIALIZE are of a DOCUMENT, else of CONTENT.
+		// Document is set for DOCUMENT, and clear for CONTENT, in XMLPARSE and XMLSERIALIZE.
 		Document   bool
 		Preserve   bool // XMLPARSE with PRESERVE WHITESPACE, which makes no difference
 		Standalone Standalone
-		// As is the type that XMLSERIALIZE names: its text is cast to that.
+		// As is the target type of XMLSERIALIZE, to which the text is cast.
 		As     *types.Type
 		AsMod  int32
 		Indent bool // XMLSERIALIZE … INDENT
@@ -304,27 +302,28 @@ type (
 	XMLTable struct {
 		Typing
 		Document, Path Expr
-		// Prefixes stand for the URIs Spaces; "" is that of DEFAULT.
+		// Prefixes are the namespace prefixes for the URIs in Spaces. "" is the DEFAULT namespace.
 		Prefixes []string
 		Spaces   []Expr
 		Columns  []XMLColumn
 	}
 
-	// FileRows are the rows of files, in FROM: read_csv('x.csv', header => true).
+	// FileRows is a table function in FROM that reads files, such as read_csv('x.csv', header => true).
 	FileRows struct {
 		Typing
 		Function string
 		// Args are the files, a text or an array of them, and then the values of Options.
 		Args    []Expr
 		Options []string
-		// Spare is how many last Args the reader can do without. It gets none of them if one fails.
+		// Spare is the number of trailing Args that are optional for the reader. If one fails to evaluate, it gets none of
+		// them.
 		Spare int
-		// Columns are those of the files, by their names there. Found: not the query names them, but the files had them when
-		// it was bound.
+		// Columns are the files' columns, under the names that they have there. Found is set if they were inferred from the
+		// files at bind time, rather than declared in the query.
 		Columns []types.Field
 		Found   bool
-		Rows    float64 // about how many there were then, or 0
-		// Distinct is about how many different values each of Columns has, or 0. It may be nil.
+		Rows    float64 // estimated row count at bind time, or 0
+		// Distinct has the estimated number of distinct values in each of Columns, or 0. It may be nil.
 		Distinct []float64
 	}
 
@@ -339,7 +338,7 @@ type (
 	}
 )
 
-// Sides are the fields of the two rows.
+// Sides returns the fields of the two rows.
 func (r *RowCompare) Sides() (left, right []Expr) {
 	for _, c := range r.Calls {
 		left, right = append(left, c.Args[0]), append(right, c.Args[1])
@@ -355,10 +354,10 @@ type XMLColumn struct {
 	Path       Expr // nil: its name
 	Default    Expr // or nil
 	NotNull    bool
-	Ordinality bool // it numbers the rows
+	Ordinality bool // FOR ORDINALITY
 }
 
-// XMLOp is which of SQL/XML's forms an XML is.
+// XMLOp identifies a SQL/XML construct.
 type XMLOp uint8
 
 // The forms.
@@ -373,15 +372,15 @@ const (
 	IsDocument
 )
 
-// Standalone is what XMLROOT says of STANDALONE.
+// Standalone is the STANDALONE option of XMLROOT.
 type Standalone uint8
 
-// What it may say, numbered as the parser does.
+// The options, with the parser's numbering.
 const (
 	StandaloneYes Standalone = iota
 	StandaloneNo
 	StandaloneNoValue
-	StandaloneOmitted // nothing: it stays as it is
+	StandaloneOmitted // the value keeps its declaration
 )
 
 // When is one branch of a Case.
@@ -394,7 +393,7 @@ type Order struct {
 	NullsFirst bool
 	Less       types.OID // pg_operator of the ordering, < or >
 	Equal      types.OID
-	Using      types.OID // as of logical.Sort
+	Using      types.OID // see logical.Sort
 	Implied    bool      // it was not written; such keys come last
 }
 
@@ -408,7 +407,7 @@ const (
 	AsCast          // an explicit cast
 	Implied         // an implicit cast, not printed
 	AsSQL           // special syntax: EXTRACT(… FROM …), SUBSTRING(… FROM …)
-	AsKeyword       // CURRENT_DATE and its kin, without parentheses
+	AsKeyword       // a keyword without parentheses, such as CURRENT_DATE
 )
 
 // CastMethod says how a Cast converts.
@@ -420,7 +419,7 @@ const (
 	ByIO                        // print as text, read as the target
 	ByElement                   // array to array, by Elem
 	ToDomain                    // check a domain's constraints
-	Widen                       // to the type that Wider gave
+	Widen                       // to the type that Wider returned
 )
 
 // TruthValue is what a BoolTest looks for.
@@ -433,7 +432,7 @@ const (
 	Unknown
 )
 
-// SubqueryKind is where a subquery stands.
+// SubqueryKind says how an expression uses a subquery.
 type SubqueryKind uint8
 
 // The kinds of subquery.
@@ -446,7 +445,8 @@ const (
 	MultiColumn // UPDATE … SET (a, b) = (SELECT …): a record
 )
 
-// Under is the collation under which a call compares. ~<~ and its kin compare bytes, whatever their arguments have.
+// Under returns the collation under which a call compares. Pattern operators such as ~<~ compare bytes, whatever the collation
+// of their arguments.
 func (c *Call) Under() types.OID {
 	if c.Func != nil && c.Func.Bytewise {
 		return types.CCollation
@@ -462,10 +462,10 @@ func (c *Call) Under() types.OID {
 	return 0
 }
 
-// Bool makes the typing of a truth value.
+// Bool returns the Typing of a boolean.
 func Bool() Typing { return Of(types.BoolType) }
 
-// IsTrue tells the constant true.
+// IsTrue reports whether e is the constant true.
 func IsTrue(e Expr) bool {
 	c, ok := e.(*Const)
 	return ok && c.T == types.BoolType && !c.Value.Null(0) && vector.Of[bool](c.Value)[0]
@@ -481,7 +481,7 @@ func NewConst[T any](t *types.Type, value T) *Const {
 	return &Const{Typing: Of(t), Value: vector.Value(t, value)}
 }
 
-// IsNullConst tells a literal null.
+// IsNullConst reports whether e is a null constant.
 func IsNullConst(e Expr) bool {
 	c, ok := e.(*Const)
 	return ok && c.Value.Null(0)
@@ -515,6 +515,6 @@ func Conjoin(list []Expr) Expr {
 
 // Notation is how a call with named arguments was written, for printing.
 type Notation struct {
-	Places     []int // of the arguments in Call.Args, in the order of the text; the others were left out
-	Positional int   // so many of the first have no name
+	Places     []int // indexes into Call.Args, in the order written; the other arguments were omitted
+	Positional int   // the number of leading arguments without a name
 }

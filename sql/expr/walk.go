@@ -23,7 +23,7 @@ func Walk(e Expr, fn func(Expr) bool) {
 		return
 	}
 	stack.Poll()
-	switch n := e.(type) { // the commonest go without Map
+	switch n := e.(type) { // fast path for the most common nodes
 	case *Column, *Const, *Param:
 	case *Call:
 		for _, a := range n.Args {
@@ -36,7 +36,7 @@ func Walk(e Expr, fn func(Expr) bool) {
 	}
 }
 
-// Heavier tells whether e has more parts than most. What stands at two places counts twice.
+// Heavier reports whether e has more than most nodes. A shared subtree counts at each occurrence.
 func Heavier(e Expr, most int) bool {
 	Walk(e, func(Expr) bool {
 		most--
@@ -45,7 +45,7 @@ func Heavier(e Expr, most int) bool {
 	return most < 0
 }
 
-// HasSubquery tells whether a subquery is in e.
+// HasSubquery reports whether a subquery is in e.
 func HasSubquery(e Expr) bool {
 	found := false
 	Walk(e, func(e Expr) bool {
@@ -57,8 +57,8 @@ func HasSubquery(e Expr) bool {
 	return found
 }
 
-// Calls tells whether computing e calls a function that is fn's, those behind the comparisons of
-// ANY, NULLIF, IS DISTINCT FROM, GREATEST and rows among them. Subqueries are not looked into.
+// Calls reports whether evaluating e calls a function that satisfies fn. That includes the comparisons in ANY, NULLIF, IS
+// DISTINCT FROM, GREATEST and row comparisons. It does not look into subqueries.
 func Calls(e Expr, fn func(*function.Func) bool) bool {
 	found := false
 	Walk(e, func(e Expr) bool {
@@ -68,7 +68,7 @@ func Calls(e Expr, fn func(*function.Func) bool) bool {
 	return found
 }
 
-// CallsItself is Calls of a node without its operands.
+// CallsItself is like Calls for a single node, without its operands.
 func CallsItself(e Expr, fn func(*function.Func) bool) bool {
 	switch n := e.(type) {
 	case *Call:
@@ -92,8 +92,7 @@ func CallsItself(e Expr, fn func(*function.Func) bool) bool {
 	return false
 }
 
-// Map returns e with each direct operand replaced by fn's answer; e itself if
-// nothing changed.
+// Map returns e with each direct operand replaced by the result of fn. If nothing changes, it returns e itself.
 func Map(e Expr, fn func(Expr) Expr) Expr {
 	stack.Poll()
 	switch n := e.(type) {
@@ -284,7 +283,7 @@ func Map(e Expr, fn func(Expr) Expr) Expr {
 	return e
 }
 
-// Rewrite replaces nodes bottom up: fn sees each node with its operands done.
+// Rewrite replaces nodes bottom-up: fn receives each node after its operands have been rewritten.
 func Rewrite(e Expr, fn func(Expr) Expr) Expr {
 	if e == nil {
 		return nil
@@ -292,8 +291,8 @@ func Rewrite(e Expr, fn func(Expr) Expr) Expr {
 	return fn(Map(e, func(child Expr) Expr { return Rewrite(child, fn) }))
 }
 
-// RewriteDown replaces nodes top down: where fn returns a node, it stands and is
-// not entered; where it returns nil, the operands are seen.
+// RewriteDown replaces nodes top-down. If fn returns a node, that replaces the whole subtree. If it returns nil, the operands
+// are visited.
 func RewriteDown(e Expr, fn func(Expr) Expr) Expr {
 	if e == nil {
 		return nil
@@ -336,8 +335,8 @@ func mapWhens(list []When, fn func(Expr) Expr) (out []When, changed bool) {
 	return out, changed
 }
 
-// kept moves a changed copy of a node to the heap. To take its own address would put it there before it is known to differ, and
-// every walk would allocate.
+// kept copies a modified node to the heap. Taking the address of the caller's variable would make that escape even when nothing
+// changes, so every walk would allocate.
 func kept[T any](node T) *T { return &node }
 
 func mapCall(c *Call, fn func(Expr) Expr) *Call {
@@ -366,7 +365,7 @@ func mapOrder(list []Order, fn func(Expr) Expr) ([]Order, bool) {
 	return out, true
 }
 
-// Mentions tells whether e mentions a column that is fn's, in its subqueries too.
+// Mentions reports whether e, including its subqueries, references a column that satisfies fn.
 func Mentions(e Expr, fn func(ColumnID) bool) bool {
 	found := false
 	Walk(e, func(e Expr) bool {
@@ -397,7 +396,7 @@ func Columns(e Expr, set map[ColumnID]bool) {
 	})
 }
 
-// HasParam tells whether a parameter is in e. Subqueries are not looked into.
+// HasParam reports whether a parameter is in e. Subqueries are not looked into.
 func HasParam(e Expr) bool {
 	found := false
 	Walk(e, func(e Expr) bool {
@@ -408,7 +407,7 @@ func HasParam(e Expr) bool {
 	return found
 }
 
-// UnderImplied is the argument of a cast that nobody wrote, nil for any other expression.
+// UnderImplied returns the argument of an implicit cast, and nil for any other expression.
 func UnderImplied(e Expr) Expr {
 	switch n := e.(type) {
 	case *Cast:
@@ -423,7 +422,7 @@ func UnderImplied(e Expr) Expr {
 	return nil
 }
 
-// AsWritten is an expression without such casts around it.
+// AsWritten strips the implicit casts around an expression.
 func AsWritten(e Expr) Expr {
 	for UnderImplied(e) != nil {
 		e = UnderImplied(e)

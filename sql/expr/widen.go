@@ -2,8 +2,8 @@ package expr
 
 import "datapunk/types"
 
-// Wider is the type with which values of two types are compared if one of them is widened
-// for it, else nil.
+// Wider returns the wider of two integer, float or datetime types, in which a cross-type comparison is done. It returns nil for
+// other pairs.
 func Wider(a, b *types.Type) *types.Type {
 	for _, order := range [][]*types.Type{{types.Int2, types.Int4, types.Int8}, {types.Float4, types.Float8},
 		{types.Date, types.Timestamp, types.Timestamptz}} {
@@ -23,7 +23,7 @@ func Wider(a, b *types.Type) *types.Type {
 	return nil
 }
 
-// Widened is e as a value of a type that Wider gave.
+// Widened casts e to a type that Wider returned.
 func Widened(e Expr, t *types.Type) Expr {
 	if e.Type().Root() == t {
 		return e
