@@ -9,11 +9,11 @@ import (
 	"datapunk/types/format"
 )
 
-// Most stable functions ask the session for nothing but its formats, its time zone and its clocks. Another goroutine may call
-// those, with a copy of the formats.
+// Most stable functions need only the session's output formats, time zone and clocks. A parallel worker may call those, with a
+// copy of the formats.
 
-// Beside is the environment of a goroutine that works beside the session. It has the formats of now: the session may meanwhile call
-// a function that sets others for itself.
+// Beside returns an Env for a goroutine that runs concurrently with the session. It copies the current formats, since the
+// session may meanwhile call a function whose SET clause changes them.
 func (e *Env) Beside() *Env {
 	if e == nil || e.Format == nil {
 		return e
@@ -30,8 +30,8 @@ func (e *Env) Beside() *Env {
 	return &env
 }
 
-// OfTime tells the stable functions of PostgreSQL's own that depend on the time zone, the styles of dates and the times at which the
-// transaction and the statement began, and on nothing else.
+// OfTime reports whether f is a stable built-in function that depends only on the time zone, the date styles, and the start
+// times of the transaction and the statement.
 func (f *Func) OfTime() bool {
 	if f.Volatility != Stable || !f.Own() || f.Impl == nil || strings.HasPrefix(f.Name, "pg_") {
 		return false
@@ -39,7 +39,7 @@ func (f *Func) OfTime() bool {
 	return timely(f.Return) || slices.ContainsFunc(f.Args, timely)
 }
 
-// Own tells the functions of pg_catalog that no user or extension has put there.
+// Own reports whether f is a built-in function of pg_catalog, rather than one that a user or an extension created there.
 func (f *Func) Own() bool { return f.Schema == types.PgCatalog && f.OID < types.FirstUser }
 
 func timely(t *types.Type) bool {
@@ -50,7 +50,8 @@ func timely(t *types.Type) bool {
 	return false
 }
 
-// Prints tells the stable functions that need no more than the session's formats, if their arguments are SelfContained.
+// Prints reports whether f is a stable function that needs only the session's formats, provided that its arguments are
+// SelfContained.
 func (f *Func) Prints() bool {
 	return f.Volatility == Stable && f.Own() && f.Impl != nil && printing[f.Name]
 }
@@ -64,7 +65,7 @@ var printing = map[string]bool{
 	"to_char": true, "to_date": true, "to_timestamp": true, "to_number": true,
 }
 
-// SelfContained tells the types whose values are printed without a look at the catalog.
+// SelfContained reports whether values of a type can be printed without a catalog lookup.
 func SelfContained(t *types.Type) bool {
 	if t.Elem != nil {
 		t = t.Elem

@@ -9,17 +9,17 @@ import (
 	"datapunk/types/vector"
 )
 
-// Comparison is what most functions need a collation for.
+// Comparison names the usual reason why a function needs a collation, for error messages.
 const Comparison = "string comparison"
 
-// Undecided is the error of something that needs a collation and has types.NoCollation.
+// Undecided returns the error for an operation that needs a collation, but has the indeterminate one (types.NoCollation).
 func Undecided(what string) error {
 	return pgerr.Newf(pgerr.IndeterminateCollation, "could not determine which collation to use for %s", what).
 		WithHint("Use the COLLATE clause to set the collation explicitly.")
 }
 
-// Under is the function as it runs under a collation. It fails if it is Exact and the collation nondeterministic, or if it is Collated
-// and there is none.
+// Under returns the variant of f that runs under a collation. That variant raises an error if Impl.Exact is set and the
+// collation is nondeterministic, or if Impl.Collated is set and the collation is indeterminate.
 func (f *Func) Under(collation types.OID) *Func {
 	switch {
 	case f.Impl == nil:
@@ -46,7 +46,7 @@ func (f *Func) failing(err error) *Func {
 	return &r
 }
 
-// Given is the collation that the arguments of a call give to a user's function, or 0.
+// Given returns the input collation that a call passes to a user-defined function, or 0 if it has none.
 func (c *Call) Given() types.OID {
 	if c.Collation == types.NoCollation || !slices.ContainsFunc(c.Args, (*types.Type).Collatable) {
 		return 0

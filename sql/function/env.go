@@ -14,8 +14,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// Env is the world as functions see it: small interfaces that the session
-// implements. Fields are set once for a statement.
+// Env is the environment of a function call. Its narrow interfaces, which the session implements, are a function's only access
+// to the session and the server. The fields are set once for each statement.
 type Env struct {
 	Context   context.Context // ends when the statement is cancelled
 	Format    *format.Context // text and binary I/O: DateStyle, TimeZone, bytea_output, reg* names
@@ -39,7 +39,7 @@ type Env struct {
 	Replication Replication
 	// Session is an ext.Session, or nil outside a session.
 	Session any
-	// Aside runs work in a goroutine that may outlive the statement; nil: there is none.
+	// Aside runs work in a goroutine that may outlive the statement. It may be nil.
 	Aside func(work func())
 	// Pacer is nil unless the session is under resource control.
 	Pacer Pacer
@@ -83,7 +83,8 @@ func (e *Env) Interrupt() error {
 	return context.Cause(e.Context)
 }
 
-// Pinned is a statement's context for another goroutine, or to derive one from. It stays cancelled when a handler catches the cancel.
+// Pinned returns a statement's context in a form that another goroutine may use or derive from. It stays cancelled even if an
+// exception handler catches the cancellation.
 func Pinned(ctx context.Context) context.Context {
 	if p, ok := ctx.(interface{ Pinned() context.Context }); ok {
 		return p.Pinned()
@@ -91,7 +92,7 @@ func Pinned(ctx context.Context) context.Context {
 	return ctx
 }
 
-// Clock gives the three times of PostgreSQL, in µs since 2000-01-01.
+// Clock provides the start times of the transaction and the statement, and the current time, in µs since 2000-01-01.
 type Clock interface {
 	Transaction() int64
 	Statement() int64
@@ -99,18 +100,17 @@ type Clock interface {
 	Sleep(ctx context.Context, micros int64) error
 }
 
-// Settings is SET and SHOW.
+// Settings implements SET and SHOW.
 type Settings interface {
 	// Source is for settings that the code knows by name.
 	setting.Source
-	// Get returns a setting's value as SHOW prints it; missing says whether an
-	// unknown name is "" and false instead of an error.
+	// Get returns a setting's value as SHOW prints it. If missing is set, an unknown name returns found = false instead of an
+	// error.
 	Get(name string, missing bool) (value string, found bool, err error)
 	Set(name, value string, local bool) error
 }
 
-// Names answers what the catalog knows about names and objects, as of the
-// latest committed version plus this transaction's changes.
+// Names looks up names, privileges and definitions in the latest committed catalog, with the transaction's own changes applied.
 type Names interface {
 	CurrentUser() string
 	SessionUser() string
@@ -122,39 +122,38 @@ type Names interface {
 	// SearchPath lists the schemas searched, by OID; implicit adds pg_catalog
 	// and the temporary schema.
 	SearchPath(implicit bool) []types.OID
-	// MakeCurrentSchema makes the temporary schema if search_path begins with it, and the session may.
+	// MakeCurrentSchema creates the temporary schema if search_path begins with it and the session may create it.
 	MakeCurrentSchema(context.Context) error
 	SchemaName(types.OID) (string, bool)
 	RoleName(types.OID) (string, bool)
 	RoleOID(name string) (types.OID, bool)
-	// Has answers the has_*_privilege family: class is "table", "column",
-	// "schema", "database", "sequence", "function", "role" …; privilege may end in
-	// " WITH GRANT OPTION". found is false for an unknown object.
+	// Has implements the has_*_privilege functions. class is "table", "column", "schema", "database", "sequence", "function",
+	// "role" and so on. privilege may end in " WITH GRANT OPTION". found is false for an unknown object.
 	Has(role types.OID, class string, object types.OID, column int16, privilege string) (has, found bool, err error)
-	// Secured tells whether the policies of a table hold for the current user (row_security_active).
+	// Secured reports whether row security applies to the current user for a table (row_security_active).
 	Secured(relation types.OID) bool
-	// Readable tells whether the current user may read a column of a relation, or (0) all of it.
+	// Readable reports whether the current user may read a column of a relation or, for column 0, the whole relation.
 	Readable(relation types.OID, column int16) bool
-	// Visible tells whether a name without schema finds the object first; class
-	// is "relation", "type", "function", "operator", "collation", "opclass" ….
+	// Visible reports whether an object's unqualified name resolves to it. class is "relation", "type", "function", "operator",
+	// "collation", "opclass" and so on.
 	Visible(class string, object types.OID) (visible, found bool)
-	// Updatable says by which statements a relation can be written to, as bits of PostgreSQL's CmdType: UPDATE 4, INSERT 8,
-	// DELETE 16. With a column it is asked of those that set it; triggers of views count if triggers is true.
+	// Updatable returns the commands that can write to a relation, as a mask of PostgreSQL's CmdType bits: UPDATE 4, INSERT 8,
+	// DELETE 16. If a column is given, they must be able to set it. A view's triggers count only if triggers is set.
 	Updatable(relation types.OID, column int16, triggers bool) (int32, error)
 	// Definition prints an object: "view", "index", "constraint", "rule", "trigger",
 	// "function", "default" …, as pg_get_*def do.
 	Definition(class string, object types.OID, column int, pretty bool) (string, bool, error)
-	// Expression prints a stored expression of a relation, or a list of them (pg_get_expr); there tells whether there is
-	// such a relation.
+	// Expression deparses a stored expression of a relation, or a list of them (pg_get_expr). there reports whether the
+	// relation exists.
 	Expression(text string, relation types.OID, layout Layout) (shown string, there bool, err error)
 	// Size estimates bytes on disk: "relation", "table", "indexes", "total",
 	// "database", "tablespace".
 	Size(class string, object types.OID) (int64, bool)
-	// FileNode is the relfilenode of a relation, 0 if it has none.
+	// FileNode returns the relfilenode of a relation, or 0 if it has none.
 	FileNode(relation types.OID) types.OID
-	// Comment is obj_description and its kin; catalog is the class's OID.
+	// Comment implements obj_description and the related functions. catalog is the OID of the object's class.
 	Comment(catalog, object types.OID, sub int32) (string, bool)
-	// SerialSequence is pg_get_serial_sequence.
+	// SerialSequence implements pg_get_serial_sequence.
 	SerialSequence(table, column string) (string, bool, error)
 	// ParseType resolves a type name as SQL writes it, and returns the type and its modifier.
 	ParseType(text string) (*types.Type, int32, error)
@@ -162,29 +161,28 @@ type Names interface {
 	TypeByOID(types.OID) *types.Type
 }
 
-// Layout is how definitions and expressions are printed.
+// Layout is a set of flags that control how definitions and expressions are printed.
 type Layout uint8
 
-// The parts of a Layout.
+// The flags of a Layout.
 const (
 	Pretty Layout = 1 << iota // without the parentheses and schemas that are not needed
 	Lines                     // clauses and CASE on lines of their own
 )
 
-// Sequences is nextval and its kin, by pg_class OID.
+// Sequences implements nextval, currval, lastval and setval. A sequence is identified by its OID.
 type Sequences interface {
-	// Next gives the next n values, and with an error those before it; the list is good until the next call. It
-	// asks no privilege for an identity column.
+	// Next returns the next n values or, with an error, those generated before it. The slice is valid until the next call. No
+	// privilege is checked for an identity column.
 	Next(sequence types.OID, n int, identity bool) ([]int64, error)
 	Current(sequence types.OID) (int64, error)
 	Last() (int64, error)
 	Set(sequence types.OID, value int64, called bool) error
-	// State is the last value, and whether it was given out.
+	// State returns the sequence's last_value and is_called.
 	State(sequence types.OID) (last int64, called bool, err error)
 }
 
-// Locks is the advisory lock functions. Try returns false where the lock is held
-// by another session.
+// Locks implements the advisory lock functions. Try returns false if another session holds the lock.
 type Locks interface {
 	Lock(key int64, pair, shared, session bool) error
 	Try(key int64, pair, shared, session bool) (bool, error)
@@ -192,7 +190,7 @@ type Locks interface {
 	UnlockAll()
 }
 
-// Activity is what functions may know of and do to sessions and transactions.
+// Activity lets functions inspect and signal sessions, transactions and the server.
 type Activity interface {
 	PID() int32
 	Cancel(pid int32) (bool, error)
@@ -200,128 +198,127 @@ type Activity interface {
 	// AwaitExit reports whether a session ends within the given milliseconds, and warns if not.
 	AwaitExit(pid int32, timeout int64) (bool, error)
 	BlockedBy(pid int32) []int32
-	// XID is the transaction's number; assign allots one if there is none (else 0).
+	// XID returns the transaction's ID. If it has none, XID allocates one if assign is set, and otherwise returns 0.
 	XID(assign bool) uint64
-	// NextXID is the number that will be allotted next.
+	// NextXID returns the transaction ID that will be allocated next.
 	NextXID() uint64
-	// Fate is pg_xact_status: "" where it is not known any more.
+	// Fate implements pg_xact_status. It returns "" if the status is no longer known.
 	Fate(xid uint64) (string, error)
 	StartTime() int64  // of the server, µs since 2000-01-01
 	ReloadTime() int64 // of the configuration
-	// Reload has the configuration read again, which each session minds with its next statement.
+	// Reload reloads the configuration. Each session applies it at its next statement.
 	Reload() bool
-	// RotateLog has the server's log begin other files, and tells whether it is in files.
+	// RotateLog rotates the server log, and reports whether that is written to files.
 	RotateLog() bool
-	// ClientAddress and ServerAddress are the ends of the connection, not valid if it is local.
+	// ClientAddress and ServerAddress return the endpoints of the connection. They are invalid for a local connection.
 	ClientAddress() netip.AddrPort
 	ServerAddress() netip.AddrPort
 	BackendStart() int64
-	Isolated() bool // the node follows another
+	Isolated() bool // reports whether the node is a follower
 	Notify(channel, payload string) error
-	Export() (string, error) // gives others the transaction's snapshot
-	// Unheard is the part of the room for notifications that is in use.
+	Export() (string, error) // exports the transaction's snapshot (pg_export_snapshot)
+	// Unheard returns the fraction of the notification queue that is in use.
 	Unheard() float64
 }
 
-// State is what the session and the server hold at the moment, as the views
-// pg_stat_activity, pg_locks, pg_settings, pg_cursors and their kin show it.
+// State exposes the current state of the session and the server, for views such as pg_stat_activity, pg_locks, pg_settings and
+// pg_cursors.
 type State interface {
-	// List gives the rows of a set-returning function, by its pg_proc.prosrc: one value
-	// for each of its columns, nil for null. arg is its argument, nil without one.
+	// List returns the rows of the set-returning function with the given pg_proc.prosrc. A row has one value for each column,
+	// and nil for NULL. arg is the function's argument, or nil if it has none.
 	List(source string, arg any) ([][]any, error)
-	// Counter is a counter that a pg_stat_get_* function shows, by its name behind
-	// pg_stat_get_; object is a relation or database. Times are in µs. ok is
-	// false where nothing counts, or nothing has happened yet.
+	// Counter returns the value of a pg_stat_get_* function, named without that prefix, for a relation or database. Times are
+	// in µs. ok is false if the counter is not maintained, or the event has not occurred yet.
 	Counter(name string, object types.OID) (n int64, ok bool)
-	// ForgetFigures lets the transaction see counters anew: it keeps those that it has looked at.
+	// ForgetFigures discards the transaction's snapshot of the counters that it has read (pg_stat_clear_snapshot).
 	ForgetFigures()
-	// ResetCounters forgets what was counted of a relation of the database, or of all of it (0).
+	// ResetCounters resets the statistics of a relation or, for 0, of the whole database.
 	ResetCounters(relation types.OID)
-	// ResetCalls forgets what was counted of a function of the database.
+	// ResetCalls resets the statistics of a function.
 	ResetCalls(function types.OID)
-	// ResetServer forgets what was counted of a part of the server.
+	// ResetServer resets the named group of server-wide statistics.
 	ResetServer(target string) error
-	// DumpTable has the rows of a table of the extension dumped whose script runs, or those that a condition tells.
+	// DumpTable marks a table of the extension whose script is running, so that dumps include its rows that satisfy condition
+	// (pg_extension_config_dump).
 	DumpTable(table types.OID, condition string) error
 }
 
-// Replication is the stream of commits, and the slots, origins and subscriptions around it.
+// Replication implements the functions for the change stream, replication slots, origins and subscriptions.
 type Replication interface {
 	// Call runs a function by its pg_proc.prosrc. An argument is nil, a bool, an int64, a string or a []*string. The rows are
 	// as those of State.List; a function that returns no set has exactly one.
 	Call(source string, args []any) ([][]any, error)
 }
 
-// Objects tells what an object is called: any row of any catalog.
+// Objects converts between the IDs and the names of catalog objects.
 type Objects interface {
-	// Identify tells what is known of an object: of one that is not there, ok is false, the kind alone.
+	// Identify returns the names of an object. If it does not exist, ok is false and only Kind is set.
 	Identify(class, object types.OID, sub int32) (o Object, ok bool, err error)
 	// Address finds an object by its kind, Names and Args.
 	Address(kind string, names, args []string) (class, object types.OID, sub int32, err error)
-	// HashKey is the key of a table that is partitioned by HASH: the types, and the functions that hash them.
+	// HashKey returns the key types and hash functions of a hash-partitioned table.
 	HashKey(table types.OID) ([]*types.Type, []*Func, error)
 }
 
-// Object is the ways to name an object; "" is null.
+// Object has the various names of a catalog object. An empty string means NULL.
 type Object struct {
-	Words                        string // "table t", as pg_describe_object has it
-	Kind, Schema, Name, Identity string // as pg_identify_object has them
+	Words                        string // as pg_describe_object returns it, such as "table t"
+	Kind, Schema, Name, Identity string // as pg_identify_object returns them
 	Names, Args                  []string
 }
 
 // Runner runs SQL on the session's behalf with the caller's transaction.
 type Runner interface {
-	// Query runs a statement of the server's own with parameters and gives each row to fn, which
-	// must not keep it.
+	// Query runs an internal statement with parameters, and calls fn for each row. fn must not retain the row.
 	Query(sql string, params []*vector.Vector, fn func(row []*vector.Vector, i int) error) error
-	// For does the same for a constraint, as the owner of the table whose rows it is about: triggers and
-	// whatever else runs behind the statement have the owner's rights.
+	// For is like Query, but runs a constraint's statement as the owner of the table. Triggers and anything else that the
+	// statement causes have the owner's privileges too.
 	For(owner types.OID, sql string, params []*vector.Vector, fn func(row []*vector.Vector, i int) error) error
-	// Select does the same with a query that the user gave, whose columns are checked first.
+	// Select is like Query for a query that the user supplied. It first passes the result's columns to check.
 	Select(sql string, check func(columns []types.Field) error, fn func(row []*vector.Vector, i int) error) error
-	// Execute does so with statements of which none may change anything, and gives the rows of the last.
+	// Execute is like Select for a list of read-only statements. It passes on the rows of the last one.
 	Execute(sql string, check func(columns []types.Field) error, fn func(row []*vector.Vector, i int) error) error
-	// Fetch does so with the next rows of a cursor.
+	// Fetch is like Select for the next rows of a cursor.
 	Fetch(cursor string, count int64, check func(columns []types.Field) error, fn func(row []*vector.Vector, i int) error) error
 }
 
-// Routines runs the functions that users wrote, within the statement that calls them.
+// Routines runs user-defined functions within the calling statement.
 type Routines interface {
-	// Call computes a function for row i of its arguments and puts the result there in out.
+	// Call evaluates a function for row i of its arguments, and writes the result to row i of out.
 	Call(c *Call, args []*vector.Vector, i int, out *vector.Vector) error
 	// Rows starts a function that returns a set.
 	Rows(c *Call, args []*vector.Vector) (Rows, error)
-	// TriggerDepth is within how many triggers the statement runs.
+	// TriggerDepth returns the current nesting level of triggers.
 	TriggerDepth() int32
-	// Snapshot is which transactions are over for the statement.
+	// Snapshot returns the statement's snapshot in terms of transaction IDs.
 	Snapshot() (format.Snapshot, error)
 }
 
-// LargeObjects is the lo_* functions: large objects by OID, open ones by descriptor, which is
-// closed with the transaction at the latest.
+// LargeObjects implements the lo_* functions. An object is identified by its OID, and an open one by a descriptor, which is
+// valid at most until the transaction ends.
 type LargeObjects interface {
-	// Create makes an empty object; of the OID 0, any that is free.
+	// Create creates an empty large object. If oid is 0, it chooses an unused OID.
 	Create(oid types.OID) (types.OID, error)
 	Remove(oid types.OID) error
 	Open(oid types.OID, mode int32) (descriptor int32, err error)
 	Close(descriptor int32) error
-	// Read gives the next n bytes, fewer at the end.
+	// Read returns the next n bytes, fewer at the end.
 	Read(descriptor int32, n int64) ([]byte, error)
 	Write(descriptor int32, data []byte) error
-	// Seek sets where the next byte is read or written, whence as io.Seeker has it.
+	// Seek sets the offset of the next read or write. whence is as for io.Seeker.
 	Seek(descriptor int32, offset int64, whence int32) (int64, error)
 	Truncate(descriptor int32, size int64) error
-	// Import makes an object of a file of the server, Export the reverse.
+	// Import creates a large object from a file on the server, and Export writes one to a file.
 	Import(file string, oid types.OID) (types.OID, error)
 	Export(oid types.OID, file string) error
 }
 
-// Files is files of the server. A name that is no path from the root leads from the data directory.
+// Files gives access to the server's files. A relative name is resolved against the data directory.
 type Files interface {
-	// Read gives the bytes from an offset, length of them or, if it is negative, all; a negative
-	// offset is from the end.
+	// Read returns length bytes from offset, or all remaining bytes if length is negative. A negative offset counts from the
+	// end.
 	Read(name string, offset, length int64) ([]byte, error)
-	// List gives the names in a directory, first . and the one above.
+	// List returns the names in a directory, beginning with "." and "..".
 	List(name string) ([]string, error)
 	Stat(name string) (File, error)
 	// Temporary lists the temporary files in a tablespace.
@@ -330,30 +327,30 @@ type Files interface {
 	Logs() ([]File, error)
 }
 
-// Storage looks into what relations are kept in, for extensions that are about that.
+// Storage inspects the storage of relations, for extensions such as pg_prewarm, pgrowlocks and amcheck.
 type Storage interface {
-	// Warm reads blocks of a relation into memory: from the first to the last, of so many.
+	// Warm loads the blocks first to last of a relation into the cache. blocks is the relation's total number of blocks.
 	Warm(relation types.OID, first, last, blocks int64) error
-	// RowLocks tells who has locked which rows of a table, as pgrowlocks has it.
+	// RowLocks returns the locked rows of a table and their holders, in the format of pgrowlocks.
 	RowLocks(table types.OID) ([][]any, error)
-	// CheckIndex compares a btree index with its table, and fails with what does not fit.
+	// CheckIndex compares an index with its table, and returns an error that describes a mismatch.
 	CheckIndex(index types.OID, how CheckIndex) error
-	// CheckTable looks for rows that cannot be read or are in a wrong place, as verify_heapam has it.
+	// CheckTable returns the rows that are unreadable or misplaced, in the format of verify_heapam.
 	CheckTable(table types.OID, how CheckTable) ([][]any, error)
 }
 
-// CheckIndex says how much is compared besides each entry with its row.
+// CheckIndex selects the checks that are made besides comparing each index entry with its row.
 type CheckIndex struct {
-	Locked bool // nobody may change the table meanwhile
-	Rows   bool // each row has to have its entry
-	Search bool // each entry has to be found by its key
-	GIN    bool // the index has to be a GIN index, not a B-tree
+	Locked bool // block writes to the table during the check
+	Rows   bool // verify that each row has an entry
+	Search bool // verify that a search by key finds each entry
+	GIN    bool // expect a GIN index instead of a B-tree
 }
 
-// CheckTable says what is looked at, by blocks; nil is no limit.
+// CheckTable limits a table check to a range of blocks. A nil bound means no limit.
 type CheckTable struct {
 	First, Last *int64
-	Stop        bool // behind the first block with something wrong
+	Stop        bool // stop after the first corrupt block
 }
 
 // File is a file or directory; times are µs since 2000-01-01.
@@ -364,9 +361,9 @@ type File struct {
 	Directory                   bool
 }
 
-// Search is the configurations and dictionaries of text search, for any goroutine.
+// Search provides text search configurations and dictionaries. It is safe for concurrent use.
 type Search interface {
-	// Current is default_text_search_config.
+	// Current returns default_text_search_config.
 	Current() (types.OID, error)
 	Configuration(types.OID) (*analyze.Configuration, error)
 	Dictionary(types.OID) (*analyze.Dictionary, error)

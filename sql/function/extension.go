@@ -10,20 +10,20 @@ import (
 //go:embed facts/extension.tsv
 var extensionFacts string
 
-// Added is a function that an extension adds. What it does is found by its source.
+// Added describes a function that an extension creates. Source names its kernel.
 type Added struct {
 	Name        string
 	Set, Strict bool
 	Volatility  byte
 	Parallel    byte
 	Return      types.OID
-	Args        []types.OID // also those that are results, if Modes are given
-	Modes       string      // as pg_proc has them, or ""
+	Args        []types.OID // includes output parameters if Modes is set
+	Modes       string      // as in pg_proc.proargmodes, or ""
 	Names       []string    // or nil
 	Source      string
 }
 
-// ExtensionFunctions are those of an extension, by the order in which it makes them.
+// ExtensionFunctions returns the functions of an extension in creation order.
 func ExtensionFunctions(extension string) []Added {
 	var list []Added
 	for _, f := range types.Facts(extensionFacts) {

@@ -1,12 +1,11 @@
-// Package function says what a function is and which ones there are.
+// Package function describes functions and operators, and defines the interfaces that their implementations use. A Func has the
+// pg_proc attributes, its Impl has the vectorized implementation (the kernel), and a Registry finds functions by OID or name.
 //
-// The facts of PostgreSQL's own functions, operators and aggregates are data:
-// facts/proc.tsv, operator.tsv and aggregate.tsv hold pg_proc, pg_operator and
-// pg_aggregate of PostgreSQL 15, which pg_catalog shows too. What a function
-// does is a Kernel in one of the tables of sql/builtin, keyed by the
-// function's pg_proc.prosrc (by signature, such as sum(int4), for aggregates,
-// window functions and those that PostgreSQL writes in SQL); server/node puts facts and kernels together in a Registry. A function
-// without a kernel is known by name and refused with 0A000 when it is planned.
+// The built-in functions, operators and aggregates are loaded from facts/proc.tsv, operator.tsv and aggregate.tsv, which hold
+// pg_proc, pg_operator and pg_aggregate of PostgreSQL 15. The system catalogs show the same data. Their kernels are in the
+// Tables of sql/builtin, keyed by pg_proc.prosrc. Aggregates, window functions and functions that PostgreSQL writes in SQL are
+// keyed by signature, such as sum(int4). New joins the two into a Registry. A function without a kernel can be bound, but
+// planning it fails with 0A000.
 //
 // Functions reach the session only through Env.
 package function
@@ -70,18 +69,16 @@ type Func struct {
 	Support    types.OID
 	Source     string // pg_proc.prosrc
 	Library    string // pg_proc.probin: of a function of LANGUAGE C
-	Impl       *Impl  // nil: known by name only
-	// Equality says that the function is an = of values that can be hashed, perhaps of two types, Inequality that it
-	// is the <> of such ones.
+	Impl       *Impl  // nil if the function is not implemented
+	// Equality is set for a hashable = operator, possibly between two types, and Inequality for the corresponding <>.
 	Equality, Inequality bool
-	Bytewise             bool // it orders texts by their bytes: ~<~ and its kin
+	Bytewise             bool // it compares text bytewise, like ~<~
 	Agg                  *AggFacts
 	SQLBody              bool
-	// Body are the stored queries of a user's function whose body is in SQL's own syntax;
-	// Expression: it is RETURN and an expression.
+	// Body has the stored queries of a SQL-standard function body. Expression is set if that body is a single RETURN.
 	Body       []string
 	Expression bool
-	// Returns: the last statement of BEGIN ATOMIC is written as RETURN.
+	// Returns is set if the last statement of BEGIN ATOMIC is written as RETURN.
 	Returns bool
 	Definer bool     // SECURITY DEFINER
 	Config  []string // SET name=value while it runs
@@ -102,8 +99,8 @@ func (f *Func) HasBody() bool {
 	return f.OID >= types.FirstUser && f.Library == "" && f.Language != internalLanguage
 }
 
-// Acts tells a function that may do something, or see what others did. Some volatile ones do neither: they give something new each
-// time, whatever else is called.
+// Acts reports whether f may have side effects, or observe those of other calls. Some volatile functions, such as random, do
+// neither: they only return a new value each time.
 func (f *Func) Acts() bool {
 	if f.Volatility != Volatile {
 		return false
@@ -116,7 +113,7 @@ func (f *Func) Acts() bool {
 	return true
 }
 
-// Input is the place of an input parameter among all.
+// Input returns the index among all parameters of the i-th input parameter.
 func (f *Func) Input(i int) int {
 	for place, m := range f.Modes {
 		if m == 'o' || m == 't' {
@@ -130,7 +127,7 @@ func (f *Func) Input(i int) int {
 	return i
 }
 
-// Results are the parameters that are results: OUT, INOUT and TABLE.
+// Results returns the output parameters: OUT, INOUT and TABLE.
 func (f *Func) Results() []types.Field {
 	var out []types.Field
 	for i, m := range f.Modes {
@@ -148,18 +145,18 @@ func (f *Func) Results() []types.Field {
 	return out
 }
 
-// Impl is what a function does: exactly one of the first four kinds. An extension's transition function may have Agg besides Eval,
-// which then implements the aggregates that name it.
+// Impl is the implementation of a function. Exactly one of Eval, Set, Agg and Window is set, except that an extension's
+// transition function may have Agg besides Eval. Agg then implements the aggregates that use that function.
 type Impl struct {
 	Eval     Kernel
 	CanRaise bool // Eval may return an error for some arguments
-	// Whole is Eval for two single whole numbers, where it is that simple; true is 1. It gives up, with ok false, before an error. The
-	// caller sees to it that the result fits its type.
+	// Whole is an optional scalar fast path of Eval for two integers. It represents true as 1. Where Eval would fail, it
+	// returns ok = false. The caller must check that the result fits its type.
 	Whole  func(a, b int64) (result int64, ok bool)
 	Set    SetKernel
 	Agg    NewAggregator
 	Window NewWindower
-	Behind bool // Window looks at no row behind the frame, nor at how many there are
+	Behind bool // Window needs neither the rows after the frame nor the size of the partition
 	// Bookend is 1 if Agg returns its first argument from a row with the greatest second one that is not null, and -1 for the least.
 	Bookend int8
 	// Monotonic says that, called with two arguments, it never returns less for a greater second one, and null only for null.
@@ -167,9 +164,9 @@ type Impl struct {
 	// Expand lets the binder replace a call in FROM by a subquery, which is then planned with the statement. It returns the text of
 	// a SELECT in which $1, $2 and so on stand for the arguments, or "" to have Set called.
 	Expand func(*Expansion) (sql string, err error)
-	// Fire is what it does as a trigger.
+	// Fire is the kernel of a trigger function.
 	Fire TriggerKernel
-	// Sample is what it does as a method of TABLESAMPLE: it says how many rows are taken for an argument.
+	// Sample implements a TABLESAMPLE method. It returns the number of rows to take for an argument.
 	Sample func(argument int64) (rows int64, err error)
 	// Revision replaces this kernel at later compatibility levels, or is nil.
 	Revision *Revision
@@ -178,13 +175,13 @@ type Impl struct {
 	Within map[string]*Impl
 	// Nondeterministic replaces this kernel under a nondeterministic collation, or is nil.
 	Nondeterministic *Impl
-	// Exact is what the function does, if it asks which characters a text has: that cannot be said under a nondeterministic
-	// collation.
+	// Exact names the operation, for the error message, if the function examines individual characters and so does not support
+	// nondeterministic collations.
 	Exact string
-	// Collated is what the function does, if it cannot do that with texts that have no collation.
+	// Collated names the operation, for the error message, if the function needs a determinate collation.
 	Collated string
-	// Compares says that a function of an extension compares two values as their types.Form does, and how: =, <>, <, <=, >, >=, or
-	// cmp, which gives a number. Indexes, joins and sorts count on it.
+	// Compares declares that an extension's function compares two values in the order of their types.Form. It is =, <>, <, <=,
+	// >, >=, or cmp for a three-way comparison. Indexes, joins and sorts rely on it.
 	Compares string
 	// Near marks a spatial predicate, which is true only if the extents of its first two arguments meet, or lie within the distance
 	// that a third argument of type float8 gives. GiST indexes serve it (types/extent). Near tests the extents alone, for estimates.
@@ -198,9 +195,8 @@ type Impl struct {
 	Speculative bool
 }
 
-// Table is kernels by pg_proc.prosrc, or by signature such as "sum(int4)" for
-// aggregates, window functions and SQL-language functions. A variadic function's
-// trailing arguments come as one array, unless it takes "any".
+// Table maps keys to kernels. A key is pg_proc.prosrc, or a signature such as "sum(int4)" for aggregates, window functions and
+// SQL-language functions. A variadic function receives its trailing arguments as one array, unless it takes "any".
 type Table map[string]Impl
 
 // Call is one call site at run time. Kernels may keep what they prepared (a
@@ -211,13 +207,13 @@ type Call struct {
 	Return    *types.Type
 	Mod       int32 // typmod asked of the result, -1 none
 	Collation types.OID
-	// Variadic: the last argument was given as an array with VARIADIC.
+	// Variadic is set if the last argument was passed as an array with VARIADIC.
 	Variadic bool
-	// Implied: the statement does not say the call, so that it asks no privilege of its own.
+	// Implied is set if the call is not written in the statement. It then needs no privilege of its own.
 	Implied bool
 	// Order is how WITHIN GROUP sorts the aggregated arguments; nil means ascending.
 	Order []Order
-	// Moving: the aggregate is one over window frames whose start moves.
+	// Moving is set if the aggregate runs over a window frame whose start moves.
 	Moving bool
 	// Columns are those of a record result, from a column definition list.
 	Columns []types.Field
@@ -225,19 +221,20 @@ type Call struct {
 	Classes kernel.Classes
 	Env     *Env
 	State   any
-	// Taken is the memory that the kernel has asked for, until it returns.
+	// Taken is the memory that the kernel has reserved. It is released when the kernel returns.
 	Taken budget.Claim
-	// Watched: the caller would rather make the call once more, aside, than wait for something very long. See ErrAside.
+	// Watched is set if the caller prefers to repeat a slow call in another goroutine, where it can abandon it on cancellation.
+	// See ErrAside.
 	Watched bool
 }
 
-// ErrAside is how Room tells the caller of a Watched call that the value at hand takes long to make.
+// ErrAside is returned by Call.Reserve to the caller of a Watched call if the current value will take long to compute.
 var ErrAside = errors.New("the call is to be made aside")
 
-// asideBytes take some ten milliseconds to fill.
+// asideBytes is the size from which a result counts as slow. Filling that much memory takes about ten milliseconds.
 const asideBytes = 32 << 20
 
-// Room asks for memory for what a kernel is about to make, if that may be large; an error is to be returned.
+// Room reserves n bytes for a potentially large result. If it fails, the kernel must return its error.
 func (c *Call) Room(n int64) error {
 	if c.Watched && n >= asideBytes {
 		return ErrAside
@@ -250,9 +247,9 @@ func (c *Call) Room(n int64) error {
 // Order is the direction of one sort key.
 type Order struct{ Desc, NullsFirst bool }
 
-// Kernel computes rows sel of out, which is flat, has room, and has the
-// arguments' null bits set already if the function is strict (sel then has no
-// such rows). An error at a row is a *vector.RowError, rows before it being done.
+// Kernel evaluates a function for the rows in sel, and writes them to out, which is flat and large enough. For a strict
+// function, rows with a null argument are already null in out, and are not in sel. An error is a *vector.RowError, and the rows
+// before the failing one are complete.
 type Kernel func(c *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error
 
 // SetKernel starts a set-returning call for one row of arguments (constants).
@@ -265,22 +262,22 @@ type Rows interface {
 	Next(out []*vector.Vector, max int) (int, error)
 }
 
-// TriggerKernel is the function of a trigger. It gives the row that is to be written, or nil for none; behind the change that does
-// not matter.
+// TriggerKernel implements a trigger function. It returns the row to write, or nil to skip it. An AFTER trigger's result is
+// ignored.
 type TriggerKernel func(env *Env, f *Firing) (row []*vector.Vector, err error)
 
-// Firing is a trigger at work, for one row or a whole statement.
+// Firing describes one call of a row-level or statement-level trigger.
 type Firing struct {
 	Trigger  string
 	Table    string
 	Relation types.OID // of Table
-	Args     []string  // that CREATE TRIGGER gives it
+	Args     []string  // the arguments in CREATE TRIGGER
 	Event    string    // INSERT, UPDATE, DELETE or TRUNCATE
 	Before   bool
 	ForRow   bool
 	Columns  []string // of its table, "" for dropped ones
-	Set      []int    // places of those that an UPDATE sets
-	// Old and New are the row, nil where there is none.
+	Set      []int    // indexes of the columns that an UPDATE assigns
+	// Old and New are the row's versions. One that does not exist is nil.
 	Old, New []*vector.Vector
 }
 
@@ -294,7 +291,7 @@ type Aggregator interface {
 	// Add adds rows sel of args; row sel[k] belongs to group groups[k]. Rows come
 	// in the order in which SQL says they are to be aggregated.
 	Add(groups []int32, args []*vector.Vector, sel []int32) error
-	// Merge adds another aggregator's group from to group to.
+	// Merge adds the state of other's group from to this aggregator's group to.
 	Merge(other Aggregator, from, to int) error
 	// Result writes groups first to first+n-1 to rows 0 to n-1 of out.
 	Result(first, n int, out *vector.Vector) error
@@ -302,8 +299,8 @@ type Aggregator interface {
 	Size() int
 }
 
-// Orderless is an Aggregator that may say that its result does not depend on the order in which its rows come, nor on
-// how they are merged: then several goroutines may each aggregate some of them.
+// Orderless is an Aggregator that can report that its result depends neither on the order of its input nor on how partial
+// states are merged. It can then run in parallel.
 type Orderless interface {
 	Aggregator
 	Orderless() bool
@@ -311,7 +308,7 @@ type Orderless interface {
 
 // Collector is an Aggregator whose state grows with each row. Merge into an empty group must copy a state exactly.
 type Collector interface {
-	// Collected returns about how long the results of all groups would be.
+	// Collected estimates the total size of the results of all groups.
 	Collected() int
 }
 
@@ -337,32 +334,32 @@ type ConcurrentResults interface{ ConcurrentResults() }
 // Prefetcher is an Aggregator that can have the states of some groups loaded into the processor's cache, before Add or Merge uses them.
 type Prefetcher interface{ Prefetch(groups []int32) }
 
-// ErrStartAgain says that a row could not be taken out.
+// ErrStartAgain is returned by Retractor.Remove if it cannot remove a row.
 var ErrStartAgain = errors.New("function: the aggregate is to start again")
 
-// Retractor is an Aggregator that can take rows out again, for moving window
-// frames. After ErrStartAgain there must be a new one.
+// Retractor is an Aggregator with an inverse transition, for moving window frames. After ErrStartAgain the caller must
+// aggregate the frame again with a new one.
 type Retractor interface {
 	Aggregator
 	Remove(group int32, args []*vector.Vector, row int32) error
 }
 
-// Expecter is an Aggregator of sorted rows that picks some of them, and so is told first
-// how many there are.
+// Expecter is an ordered-set Aggregator that selects rows by their position in the sorted input, and so needs the row count in
+// advance.
 type Expecter interface {
 	Aggregator
-	// Expect says how many rows without a null a group is going to get.
+	// Expect announces the number of non-null rows that a group will receive.
 	Expect(group int32, rows int64)
-	// Empty gives the direct arguments of a group without any rows, to be checked.
+	// Empty passes the direct arguments of a group without rows, so that they are validated.
 	Empty(group int32, direct []*vector.Vector) error
 }
 
 // Picker is an Expecter of one argument that needs only the values at some ranks. It may be given these in place of all rows.
 type Picker interface {
 	Expecter
-	// Ranks are those that a group needs, rising, from 0 on. It comes after Expect.
+	// Ranks returns the 0-based ranks that a group needs, in ascending order. It is called after Expect.
 	Ranks(group int32, direct []*vector.Vector) ([]int64, error)
-	// Pick gives their values, in the first rows of a vector.
+	// Pick passes the values at those ranks, in the first rows of a vector.
 	Pick(group int32, values *vector.Vector)
 }
 
@@ -373,25 +370,23 @@ type NewWindower func(c *Call) (Windower, error)
 type Windower interface {
 	// Partition begins a partition.
 	Partition(p Partition) error
-	// Row writes the value of f's row to out at; all rows come, in order.
+	// Row writes the result for f's row to row at of out. It is called for every row, in order.
 	Row(f *Frame, out *vector.Vector, at int) error
 }
 
-// Partition is the rows of a partition, of which only a few may be in memory.
+// Partition gives access to the rows of a window partition, of which only some may be in memory.
 type Partition interface {
 	Len() int
-	// Args are vectors with the arguments of a row, which is at place there; they live
-	// until the next call.
+	// Args returns vectors that hold the arguments of a row at index place. They are valid until the next call.
 	Args(row int) (args []*vector.Vector, place int, err error)
 }
 
-// Frame is what a window function may see from one row: numbers of rows in the
-// partition, an end being that of the row after the last.
+// Frame describes the current row, its peer group and its window frame, as row numbers in the partition. Ends are exclusive.
 type Frame struct {
 	Row           int
 	Group         int // number of its peer group
-	Peer, PeerEnd int // of that group
+	Peer, PeerEnd int // the rows of that group
 	Start, End    int
-	// Parts are the rows of the frame without those that EXCLUDE leaves out.
+	// Parts are the ranges of the frame that remain after EXCLUDE.
 	Parts [][2]int
 }

@@ -11,25 +11,25 @@ import (
 	"datapunk/types/vector"
 )
 
-// mostLeft is how many may be left behind at a time; when as many are, others are waited for.
+// mostLeft limits the abandoned calls that may run at once. At the limit, further calls run synchronously.
 const mostLeft = 8
 
-// left is how many calls are still at work though their statements have ended.
+// left counts the abandoned calls that are still running.
 var left atomic.Int32
 
-// Leave does the work unless the statement ends first: then it is left behind, and gone says so. The work must have all
-// that it needs for itself.
+// Leave runs work that cannot be interrupted. If the statement ends first, it abandons the work and returns gone = true. The
+// work must therefore not share mutable state with the caller.
 func (e *Env) Leave(work func() error) (gone bool, err error) {
 	if e == nil || e.Aside == nil || e.Context == nil || left.Load() >= mostLeft {
 		return false, work()
 	}
 	var fault string
-	var over atomic.Bool // for one of the two
+	var over atomic.Bool // set by whichever comes first: completion or abandonment
 	done := make(chan error, 1)
 	e.Aside(func() {
 		var err error
 		defer func() {
-			// A fault ends the statement's session, as it would here, and not the node.
+			// Pass a panic to the caller, so that it ends the session rather than the node.
 			if f := recover(); f != nil {
 				fault = fmt.Sprintf("%v\n%s", f, debug.Stack())
 			}
@@ -53,7 +53,8 @@ func (e *Env) Leave(work func() error) (gone bool, err error) {
 	}
 }
 
-// OfText makes something of a text, such as its parse tree. Work on one of slow bytes or more is left behind if the statement ends first.
+// OfText calls work on a text, for example to parse it. If the text has at least slow bytes, the work is abandoned when the
+// statement ends.
 func OfText[T any](e *Env, text string, slow int, work func(string) (T, error)) (none T, err error) {
 	if len(text) < slow {
 		return work(text)
@@ -68,13 +69,13 @@ func OfText[T any](e *Env, text string, slow int, work func(string) (T, error)) 
 	return *made, nil
 }
 
-// IsLong tells a value on which a function may work for long.
+// IsLong reports whether row i is large enough that a function may take long to process it.
 func IsLong(v *vector.Vector, i int) bool {
 	return v.Phys() == types.Bytes && v.Len(i) >= budget.Large && !v.Null(i)
 }
 
-// Apart makes something of row i of v. Work on a long value gets the value for itself, and is left behind if the statement ends
-// first: so it must touch nothing else that may change.
+// Apart calls work on row i of v. For a long value it passes a private vector, and abandons the work if the statement ends
+// first. So work must not use any other mutable state.
 func Apart[T any](e *Env, v *vector.Vector, i int, work func(v *vector.Vector, i int) (T, error)) (none T, err error) {
 	if !IsLong(v, i) {
 		return work(v, i)

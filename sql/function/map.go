@@ -6,23 +6,22 @@ import (
 	"datapunk/types/vector"
 )
 
-// The Map functions make a kernel of a plain Go function over one row. Type
-// parameters are the layouts' Go types: bool, int16, int32, int64, float32,
-// float64, numeric.Decimal, datetime.Interval, datetime.TimeTZ, a named type of
-// the same layout (datetime.Date, datetime.Timestamp), and string or []byte for
-// types.Bytes. Strings and bytes given to f live as long as the batch (V3).
+// The Map functions build a kernel from a plain Go function over one row. Type parameters are the layouts' Go types: bool,
+// int16, int32, int64, float32, float64, numeric.Decimal, datetime.Interval, datetime.TimeTZ, a named type of the same layout
+// (datetime.Date, datetime.Timestamp), and string or []byte for types.Bytes. Strings and bytes passed to f are valid as long as
+// the batch (V3).
 //
-// MapE and the numbered kin take functions that can fail; the error is put on its
-// row. MapN functions take the call first and null flags are handled by hand.
+// The digit in a name is the number of arguments. With the suffix E, f can fail, and its error is attributed to the row. With
+// the suffix C, f also receives the Call. Use Row for a function that handles nulls itself.
 
 // argument reads the values of a vector as those of a Go type.
 type argument[T any] struct {
 	values []T
 	mask   int
-	of     *vector.Vector // in their place, if they are text or bytes
+	of     *vector.Vector // set instead of values for text and bytes
 }
 
-// long tells the Go types of types.Bytes.
+// long reports whether T is a Go type for the layout types.Bytes.
 func long[T any]() bool {
 	switch any((*T)(nil)).(type) {
 	case *string, *[]byte:
@@ -38,7 +37,8 @@ func argumentOf[T any](v *vector.Vector) argument[T] {
 	return argument[T]{values: vector.Of[T](v), mask: v.Mask()}
 }
 
-// at is the value of a row. A string lies in memory as the beginning of a slice does.
+// at returns the value of row i. The cast is valid for both string and []byte, since a string header is a prefix of a slice
+// header.
 func (a *argument[T]) at(i int) T {
 	if a.of == nil {
 		return a.values[i&a.mask]

@@ -21,7 +21,7 @@ var procFacts string
 //go:embed facts/information.tsv
 var informationFacts string
 
-// InformationSchema is the OID of that schema, which has functions of its own.
+// InformationSchema is the OID of information_schema, which has some built-in functions.
 const InformationSchema types.OID = 13207
 
 //go:embed facts/operator.tsv
@@ -58,8 +58,8 @@ type AggFacts struct {
 	InitialNull bool
 }
 
-// Registry holds PostgreSQL's own functions and operators, and perhaps users', with their
-// casts. It is not changed after New or With.
+// Registry holds the built-in functions and operators, and optionally a database's user-defined functions, operators and casts.
+// It is immutable once New or With has built it.
 type Registry struct {
 	funcs     map[types.OID]*Func
 	elsewhere map[schemaName][]*Func // of schemas other than pg_catalog
@@ -75,14 +75,14 @@ type Registry struct {
 	libraries map[string]func(symbol string) *Impl // of functions in LANGUAGE C
 	users     *users
 	recorder  catalog.RoutineRecorder // or nil
-	// Lately is what package routine remembers of each database's last catalog.
+	// Lately is package routine's cache of what it built from each database's last catalog.
 	Lately *sync.Map
 }
 
-// Users are the functions, operators and casts that a database's users made.
+// Users has the user-defined functions, operators and casts of a database.
 type Users struct {
 	Funcs     []*Func // by OID
-	Named     []*Func // the same, by schema, name and OID (ByName); nil: not in order yet
+	Named     []*Func // the same functions in the order of ByName; nil if not sorted yet
 	Operators []*Operator
 	Casts     []*types.Cast
 }
@@ -95,8 +95,8 @@ type users struct {
 	casts     map[[2]types.OID]*types.Cast
 }
 
-// New joins the facts with kernels. An entry of a table that names no function
-// is an error: a kernel nobody can call.
+// New builds the registry of built-in functions from the embedded catalog data and the kernels. A kernel whose key matches no
+// function is an error.
 func New(tables ...Table) (*Registry, error) {
 	impls := Table{}
 	for _, table := range tables {
@@ -187,7 +187,7 @@ func ByName(a, b *Func) int {
 	return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(a.Name, b.Name), cmp.Compare(a.OID, b.OID))
 }
 
-// With gives a registry that has what users made besides.
+// With returns a copy of the registry that also has the given user-defined objects.
 func (r *Registry) With(u Users) *Registry {
 	out := *r
 	if u.Named == nil {
@@ -215,14 +215,14 @@ func (r *Registry) Recording(recorder catalog.RoutineRecorder) *Registry {
 	return &out
 }
 
-// Internal finds what a function of LANGUAGE internal does by its source: nil if it is known by
-// name only.
+// Internal returns the implementation of a LANGUAGE internal function by its source. impl is nil if the function is known but
+// not implemented.
 func (r *Registry) Internal(source string) (impl *Impl, known bool) {
 	impl, known = r.bySource[source]
 	return impl, known
 }
 
-// Extend adds the kernels of extensions, by the names of their libraries. It is for who has just made the registry.
+// Extend adds the kernels of extensions, by library name. It must be called before the registry is used.
 func (r *Registry) Extend(libraries map[string]Table) {
 	r.libraries = map[string]func(string) *Impl{}
 	for name, table := range libraries {
@@ -245,8 +245,8 @@ func (r *Registry) Add(list []*Func) {
 	}
 }
 
-// Symbol finds what a function of LANGUAGE C does, by its library's name, perhaps with PostgreSQL's directory, and the symbol
-// in it; known tells whether there is such a library at all.
+// Symbol returns the implementation of a LANGUAGE C function. The library's name may have the prefix $libdir/ and the suffix
+// .so. known reports whether the library exists.
 func (r *Registry) Symbol(library, symbol string) (impl *Impl, known bool) {
 	find, known := r.libraries[strings.TrimSuffix(strings.TrimPrefix(library, "$libdir/"), ".so")]
 	if !known {
@@ -300,7 +300,7 @@ func (r *Registry) NamedIn(schema types.OID, name string) []*Func {
 	return r.elsewhere[schemaName{schema, name}]
 }
 
-// usersIn lists those of them that users have made.
+// usersIn returns the user-defined functions with a name in a schema.
 func (r *Registry) usersIn(schema types.OID, name string) []*Func {
 	if r.recorder != nil {
 		r.recorder.NoteRoutines(schema, name)
@@ -333,7 +333,7 @@ func (r *Registry) Users() []*Func {
 	return r.users.list
 }
 
-// Cast returns the cast between two types, or nil. One of the system's that a superuser has changed is among the users'.
+// Cast returns the cast between two types, or nil. A built-in cast that a superuser has changed counts as user-defined.
 func (r *Registry) Cast(source, target types.OID) *types.Cast {
 	if r.users != nil {
 		if c := r.users.casts[[2]types.OID{source, target}]; c != nil {
@@ -384,8 +384,8 @@ func (f *Func) Signature() string {
 	return f.Name + "(" + strings.Join(names, ",") + ")"
 }
 
-// catalogRows are the rows of PostgreSQL's own relations that its functions take. The
-// catalog has a type of the same OID with their fields.
+// catalogRows has placeholders for the row types of system catalogs that built-in functions take. The catalog has types of the
+// same OIDs with the actual fields.
 var catalogRows = map[types.OID]*types.Type{
 	71: {OID: 71, Name: "pg_type", Schema: types.PgCatalog, Owner: 10, Kind: types.Composite, Phys: types.Bytes, Len: -1, Category: 'C'},
 	75: {OID: 75, Name: "pg_attribute", Schema: types.PgCatalog, Owner: 10, Kind: types.Composite, Phys: types.Bytes, Len: -1, Category: 'C'},
@@ -439,7 +439,7 @@ func braced(s string) []string {
 	return parts
 }
 
-// Commas cuts a list at its commas that lie in no brackets and no quotes.
+// Commas splits a list at the commas that are outside brackets and quotes.
 func Commas(s string, quote rune) []string {
 	var parts []string
 	depth, start, quoted := 0, 0, false

@@ -8,7 +8,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// MatchRow tells whether the fields of a record are the columns that a query asks of it.
+// MatchRow returns an error unless the field types of a record match the columns that the query specifies.
 func MatchRow(fields, columns []*types.Type) error {
 	e := pgerr.New(pgerr.DatatypeMismatch, "function return row and query-specified return row do not match")
 	if len(fields) != len(columns) {
@@ -26,7 +26,7 @@ func MatchRow(fields, columns []*types.Type) error {
 	return nil
 }
 
-// SpreadRow writes the fields of the record at row i of v to row at of the columns that a query asks of it.
+// SpreadRow writes the fields of the record in row i of v to row at of the columns.
 func SpreadRow(columns []*vector.Vector, at int, v *vector.Vector, i int, typeOf func(types.OID) *types.Type) error {
 	if v.Null(i) {
 		for _, c := range columns {
