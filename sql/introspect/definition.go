@@ -102,7 +102,7 @@ func (n Names) Schema(r *desc.Relation) string {
 	return ""
 }
 
-// Type prints a type of which the modifier is known: character without one is bpchar.
+// Type prints a type whose modifier is known, so character without one is printed as bpchar.
 func (n Names) Type(t *types.Type, mod int32) string {
 	if elem := t.Elem; t.OID >= catalog.BuiltinSchema || t.Schema == system.InformationSchema || elem != nil && elem.Schema != types.PgCatalog {
 		if t.ModIn == 0 || mod < 0 {

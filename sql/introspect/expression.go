@@ -14,7 +14,7 @@ import (
 	"datapunk/types"
 )
 
-// expression prints what a catalog has as an expression (pg_get_expr): one, a list, or a partition's bound.
+// expression implements pg_get_expr, for a stored expression, a list of them, or a partition bound.
 func (n Inspector) expression(text string, relation types.OID, layout function.Layout) (string, bool, error) {
 	snapshot, err := n.env.Catalog()
 	if err != nil {

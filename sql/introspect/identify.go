@@ -251,7 +251,7 @@ func (n Inspector) qualifiedType(t *types.Type) string {
 	return n.TypeName(t)
 }
 
-// describeRelationPart finds what belongs to a relation: constraint, default, rule, trigger.
+// describeRelationPart describes a relation's constraint, default, rule or trigger.
 func (n Inspector) describeRelationPart(snapshot catalog.Snapshot, class, object types.OID) *function.Object {
 	table := map[types.OID]int{desc.ClassConstraint: 7, desc.ClassAttrdef: 1, desc.ClassRewrite: 2, desc.ClassPolicy: 2, desc.ClassTrigger: 1}[class]
 	row := n.CatalogRow(snapshot, class, object)
@@ -324,7 +324,7 @@ func (n Inspector) describeCatalogRow(snapshot catalog.Snapshot, class, object t
 		}
 		in, _ := n.SchemaName(schema)
 		visible := map[types.OID]string{desc.ClassOpClass: "opclass", desc.ClassOpFamily: "opfamily"}[class]
-		using := am // PostgreSQL quotes it for a class alone
+		using := am // PostgreSQL quotes it only for a class
 		if class == desc.ClassOpClass {
 			using = n.ident(am)
 		}

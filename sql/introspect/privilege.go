@@ -145,7 +145,7 @@ func (n Inspector) hasColumn(snapshot catalog.Snapshot, rel *desc.Relation, clas
 	return false, true, nil
 }
 
-// CheckPrivileges checks what a statement needs.
+// CheckPrivileges performs a statement's privilege checks.
 func (n Inspector) CheckPrivileges(snapshot catalog.Snapshot, needs []*logical.Need) error {
 	for _, need := range needs {
 		if need.Function != 0 {

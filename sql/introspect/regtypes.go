@@ -153,7 +153,7 @@ func (n Inspector) WillName(snapshot catalog.Snapshot, t *logical.CreateTable, t
 	return false
 }
 
-// RegIn finds what a reg* value names.
+// RegIn resolves the object that a reg* value names.
 func (n Inspector) RegIn(class, text string) (types.OID, error) {
 	oid, err := n.regIn(class, text)
 	if err != nil && pgerr.Is(err, pgerr.UndefinedSchema) && compat.SoftRegInput.In(n.env.Format().Level) {
@@ -453,8 +453,7 @@ func (n Inspector) operatorIn(snapshot catalog.Snapshot, class, text string) (ty
 	return 0, pgerr.Newf(pgerr.UndefinedFunction, "operator does not exist: %s", text)
 }
 
-// RegOut prints an object by its name, with its schema where the name alone would not
-// be read back.
+// RegOut prints an object's name, with its schema if the unqualified name would not resolve to it.
 func (n Inspector) RegOut(class string, oid types.OID) (string, bool) {
 	snapshot, err := n.env.Catalog()
 	if err != nil {
@@ -564,7 +563,7 @@ func (n Inspector) functionName(snapshot catalog.Snapshot, f *function.Func) str
 	return text
 }
 
-// operators lists those of a name in a schema, or (0) along the search path.
+// operators returns the operators with a name in a schema or, for schema 0, along the search path.
 func (n Inspector) operators(snapshot catalog.Snapshot, schema types.OID, name string) []*function.Operator {
 	functions, path := n.env.Functions(snapshot), []types.OID{schema}
 	if schema == 0 {

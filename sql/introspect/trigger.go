@@ -91,7 +91,7 @@ func (d printer) userTrigger(t *desc.TriggerDef) (string, error) {
 	return b.String() + ")", nil
 }
 
-// condition prints WHEN, in which the columns are those of old and new.
+// condition prints a trigger's WHEN clause, over the columns of old and new.
 func (d printer) condition(r *desc.Relation, t *desc.TriggerDef) (string, error) {
 	cols := bind.TriggerColumns(r, d.snapshot.Type)
 	e, err := forPrinting(d.env.Binder("", d.snapshot)).Stored(t.When, cols)
