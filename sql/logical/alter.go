@@ -12,10 +12,10 @@ type (
 		// Bound is the relation as it was when the actions were bound.
 		Bound   *desc.Relation
 		Actions []Action
-		// Typed are the same actions on the tables of a composite type.
+		// Typed has the same actions for the typed tables of a composite type.
 		Typed   []*Alter
-		Missing string // IF EXISTS passed over this
-		Only    bool   // not the tables that inherit from it
+		Missing string // describes the object that IF EXISTS skipped
+		Only    bool   // do not recurse to child tables
 	}
 
 	// Rename gives an object, or a part of a relation, another name.
@@ -25,10 +25,10 @@ type (
 		Part   RenamePart
 		Old    string // of the column or constraint
 		New    string
-		// Typed are the tables of a composite type, whose columns get the name too.
+		// Typed lists the typed tables of a composite type, whose columns are renamed too.
 		Typed   []types.OID
 		Missing string
-		Only    bool // not in the tables that inherit it
+		Only    bool // do not recurse to child tables
 	}
 
 	// SetSchema moves a relation to another schema.
@@ -47,7 +47,7 @@ type (
 		Missing string
 	}
 
-	// CreateView makes a view, or gives one another query.
+	// CreateView is CREATE [OR REPLACE] VIEW.
 	CreateView struct {
 		Schema  types.OID
 		Name    string
@@ -60,7 +60,7 @@ type (
 		Options []string
 	}
 
-	// SelectRule gives a view another query, or makes a view of a table that has the columns.
+	// SelectRule is CREATE RULE … ON SELECT. It replaces a view's query, or converts a table with matching columns to a view.
 	SelectRule struct {
 		Relation *desc.Relation
 		Replace  bool
@@ -79,7 +79,7 @@ type (
 	}
 )
 
-// RenamePart is what of an object is renamed.
+// RenamePart says which part of an object is renamed.
 type RenamePart uint8
 
 // The parts.
@@ -99,7 +99,7 @@ type (
 		IfNotExists bool
 		Serial      *Serial
 		Constraints []Constraint
-		// Volatile: the default is to be computed for every row there is.
+		// Volatile is set if the default must be evaluated for each existing row.
 		Volatile bool
 	}
 
@@ -110,8 +110,7 @@ type (
 		Cascade  bool
 	}
 
-	// SetType changes a column's type; Using is the stored expression of its new
-	// value, "" where the bytes stay as they are.
+	// SetType changes a column's type. Using is the stored expression for the new value, or "" if the bytes stay the same.
 	SetType struct {
 		Column    int16
 		Type      types.OID
@@ -152,7 +151,7 @@ type (
 		Restart  *int64
 		Add      bool
 		Logging  desc.Persistence // as in Serial
-		Name     string           // of the sequence, "": chosen
+		Name     string           // of the sequence; "" generates one
 		IfExists bool
 	}
 
@@ -164,7 +163,7 @@ type (
 		Storage     byte
 		Compression *byte // 0: the default
 		Options     *SetOptions
-		ForWrapper  *[]string // all that there are then
+		ForWrapper  *[]string // the resulting list of foreign-data wrapper options
 	}
 
 	// SetMethod is SET ACCESS METHOD.
@@ -189,7 +188,7 @@ type (
 		Cascade  bool
 	}
 
-	// ValidateConstraint checks the rows there are against a NOT VALID constraint.
+	// ValidateConstraint checks the existing rows against a NOT VALID constraint.
 	ValidateConstraint struct{ Name string }
 
 	// AlterConstraint changes when and whether a foreign key is checked.
@@ -212,8 +211,8 @@ type (
 		Reset   bool
 	}
 
-	// SetMark is CLUSTER ON, SET WITHOUT CLUSTER, REPLICA IDENTITY, SET LOGGED,
-	// SET UNLOGGED, OF and NOT OF: notes on the relation that change nothing else.
+	// SetMark is CLUSTER ON, SET WITHOUT CLUSTER, REPLICA IDENTITY, SET LOGGED, SET UNLOGGED, OF or NOT OF. These change only
+	// an attribute of the relation.
 	SetMark struct {
 		Clustered   *types.OID
 		Replica     byte
@@ -225,26 +224,26 @@ type (
 	// OwnerAction is OWNER TO.
 	OwnerAction struct{ Owner types.OID }
 
-	// Attach makes a table a partition of the one that is altered.
+	// Attach is ATTACH PARTITION.
 	Attach struct {
 		Table types.OID
 		Bound *PartitionBound
 	}
 
-	// Detach makes a partition a table of its own.
+	// Detach is DETACH PARTITION.
 	Detach struct {
 		Table    types.OID
 		Name     string
-		Finalize bool // of a DETACH CONCURRENTLY that was cut short
-		// Concurrently: the partition keeps its bounds as a constraint.
+		Finalize bool // completes an interrupted DETACH CONCURRENTLY
+		// Concurrently is set for DETACH CONCURRENTLY, after which the table keeps its bounds as the constraint Check.
 		Concurrently bool
 		Check        *Constraint
 	}
 
-	// AttachIndex makes an index of a partition a part of the one that is altered.
+	// AttachIndex is ALTER INDEX … ATTACH PARTITION.
 	AttachIndex struct{ Index types.OID }
 
-	// SetParent is INHERIT and (Leave) NO INHERIT.
+	// SetParent is INHERIT or, if Leave is set, NO INHERIT.
 	SetParent struct {
 		Parent types.OID
 		Leave  bool
@@ -280,23 +279,23 @@ func (*AttachIndex) action()         {}
 func (*SetParent) action()           {}
 func (*NoAction) action()            {}
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (a *Alter) Tag() string { return "ALTER " + a.What }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (r *Rename) Tag() string { return "ALTER " + r.What }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (s *SetSchema) Tag() string { return "ALTER " + s.What }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (c *ChangeOwner) Tag() string { return "ALTER " + c.What }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateView) Tag() string { return "CREATE VIEW" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*SelectRule) Tag() string { return "CREATE RULE" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*AlterSequence) Tag() string { return "ALTER SEQUENCE" }

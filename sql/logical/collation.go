@@ -5,17 +5,17 @@ import (
 	"datapunk/types"
 )
 
-// CreateCollation makes a collation.
+// CreateCollation creates a collation.
 type CreateCollation struct {
 	Collation   desc.Collation
 	IfNotExists bool
 }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateCollation) Tag() string { return "CREATE COLLATION" }
 
 // RefreshCollation notes the version of a collation's order.
 type RefreshCollation struct{ Collation types.OID }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*RefreshCollation) Tag() string { return "ALTER COLLATION" }

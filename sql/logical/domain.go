@@ -10,7 +10,7 @@ type (
 	AlterDomain struct {
 		Domain types.OID
 		Action DomainAction
-		// Default is a stored expression, "" for none; DefaultText what it looks like.
+		// Default is a stored expression, or "" for none. DefaultText is its printed form.
 		Default     string
 		DefaultText string
 		NotNull     bool
@@ -35,5 +35,5 @@ const (
 	RenameDomainCheck
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*AlterDomain) Tag() string { return "ALTER DOMAIN" }

@@ -6,9 +6,9 @@ type (
 	// CreateExtension installs an extension. The session runs its script.
 	CreateExtension struct {
 		Name            string
-		Schema, Version string // "": as its control file says
+		Schema, Version string // "" means the control file's default
 		IfNotExists     bool
-		Cascade         bool // with what it requires
+		Cascade         bool // also install the required extensions
 	}
 
 	// UpdateExtension is ALTER EXTENSION … UPDATE.
@@ -33,14 +33,14 @@ type (
 	}
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateExtension) Tag() string { return "CREATE EXTENSION" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*UpdateExtension) Tag() string { return "ALTER EXTENSION" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*ChangeMembers) Tag() string { return "ALTER EXTENSION" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (u *FollowExtension) Tag() string { return "ALTER " + u.What }

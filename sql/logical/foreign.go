@@ -10,12 +10,12 @@ type MapUser struct {
 	Do      string // CREATE, ALTER or DROP
 	Server  types.OID
 	Role    types.OID // 0 is PUBLIC
-	Named   string    // the role, as errors have it
-	Missing string    // what there is not, if that is no error
-	// IfExists is of DROP, IfNotExists of CREATE.
+	Named   string    // the role's name, for error messages
+	Missing string    // describes the object that IF EXISTS skipped
+	// IfExists applies to DROP, and IfNotExists to CREATE.
 	IfExists, IfNotExists bool
 	Change                func(*desc.UserMapping) error
 }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (m *MapUser) Tag() string { return m.Do + " USER MAPPING" }

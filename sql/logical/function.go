@@ -3,24 +3,24 @@ package logical
 import "datapunk/catalog/desc"
 
 type (
-	// CreateFunction makes a function or procedure, or replaces one with the same name and
+	// CreateFunction creates a function or procedure, or replaces one with the same name and
 	// arguments.
 	CreateFunction struct {
 		Function desc.Function
 		Replace  bool
-		Shell    *CreateType // to be made first, as the type that the function returns
+		Shell    *CreateType // a shell type to create first, as the return type
 	}
 
 	// AlterFunction changes options of a function; Word is FUNCTION, PROCEDURE or ROUTINE.
 	AlterFunction struct {
 		Word   string
 		Object desc.ID
-		Called string // as the statement has it
+		Called string // the name as written in the statement
 		Change func(*desc.Function) error
 	}
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (c *CreateFunction) Tag() string {
 	switch c.Function.Kind {
 	case 'p':
@@ -31,5 +31,5 @@ func (c *CreateFunction) Tag() string {
 	return "CREATE FUNCTION"
 }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (a *AlterFunction) Tag() string { return "ALTER " + a.Word }

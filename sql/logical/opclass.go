@@ -3,10 +3,10 @@ package logical
 import "datapunk/catalog/desc"
 
 type (
-	// CreateOperatorClass makes an operator class, and its family if that is not there.
+	// CreateOperatorClass creates an operator class, and its family if that does not exist.
 	CreateOperatorClass struct{ Class desc.OperatorClass }
 
-	// CreateOperatorFamily makes an operator family without members.
+	// CreateOperatorFamily creates an operator family without members.
 	CreateOperatorFamily struct{ Family desc.OperatorFamily }
 
 	// AlterOperatorFamily adds members, or removes those of the same numbers and types.
@@ -17,11 +17,11 @@ type (
 	}
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateOperatorClass) Tag() string { return "CREATE OPERATOR CLASS" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateOperatorFamily) Tag() string { return "CREATE OPERATOR FAMILY" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*AlterOperatorFamily) Tag() string { return "ALTER OPERATOR FAMILY" }

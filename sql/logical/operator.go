@@ -6,14 +6,14 @@ import (
 )
 
 type (
-	// CreateOperator makes an operator. Its commutator and negator may not be there yet: they
-	// have no OID then, and get a shell.
+	// CreateOperator creates an operator. A commutator or negator that does not exist yet has no OID, and is created as a
+	// shell.
 	CreateOperator struct {
 		Operator            desc.Operator
 		Commutator, Negator *desc.Operator
 	}
 
-	// AlterOperator changes the attributes of an operator; nil stays.
+	// AlterOperator changes the attributes of an operator. A nil field leaves its attribute unchanged.
 	AlterOperator struct {
 		Object              desc.ID
 		Restrict, Join      *types.OID
@@ -21,18 +21,18 @@ type (
 		Hashes, Merges      bool // true sets them
 	}
 
-	// CreateCast makes a cast; Source and Target are the names of its types.
+	// CreateCast creates a cast; Source and Target are the names of its types.
 	CreateCast struct {
 		Cast           desc.Cast
 		Source, Target string
 	}
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateOperator) Tag() string { return "CREATE OPERATOR" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*AlterOperator) Tag() string { return "ALTER OPERATOR" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateCast) Tag() string { return "CREATE CAST" }

@@ -3,13 +3,13 @@ package logical
 import "datapunk/catalog/desc"
 
 type (
-	// CreatePlaced makes an object that lies in a schema.
+	// CreatePlaced creates an object that belongs to a schema.
 	CreatePlaced struct {
 		What   string // TEXT SEARCH CONFIGURATION, TEXT SEARCH DICTIONARY
 		Object desc.PlacedObject
 	}
 
-	// AlterPlaced changes one of the user's.
+	// AlterPlaced changes a user-defined object that belongs to a schema.
 	AlterPlaced struct {
 		What   string
 		Object desc.ID
@@ -17,8 +17,8 @@ type (
 	}
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (c *CreatePlaced) Tag() string { return "CREATE " + c.What }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (a *AlterPlaced) Tag() string { return "ALTER " + a.What }

@@ -3,40 +3,40 @@ package logical
 import "datapunk/catalog/desc"
 
 type (
-	// CreatePlain makes an object that lies in no schema, with those that belong to it.
+	// CreatePlain creates an object that belongs to no schema, with its subobjects.
 	CreatePlain struct {
 		What   string // EVENT TRIGGER, PUBLICATION, SUBSCRIPTION
 		Object desc.PlainObject
 		Parts  func(of desc.PlainObject) []desc.Object // nil if it has none
-		Done   func()                                  // tells of what is to be known then, or nil
-		// IfNotExists: one that is there is no error.
+		Done   func()                                  // reports notices after the creation; may be nil
+		// IfNotExists makes it no error if the object exists.
 		IfNotExists bool
 		Refresh     *Refresh // of a subscription that connects, else nil
 	}
 
-	// AlterPlain changes one.
+	// AlterPlain changes an object that belongs to no schema.
 	AlterPlain struct {
 		What   string
 		Object desc.ID
 		Change func(desc.PlainObject) error
-		// Validate: the statement changes options, which a foreign-data wrapper checks.
+		// Validate is set if the statement changes options that a foreign-data wrapper must validate.
 		Validate bool
-		Refresh  *Refresh // as of CreatePlain
+		Refresh  *Refresh // see CreatePlain
 	}
 
-	// Refresh asks the publisher of a subscription which tables it has.
+	// Refresh fetches the list of published tables from a subscription's publisher.
 	Refresh struct {
-		Subscription *desc.Subscription // as it will be
-		Copy         bool               // the rows of tables that are new to it
-		Named        []string           // publications of which it is told if they are missing
+		Subscription *desc.Subscription // with the statement's changes applied
+		Copy         bool               // copy the existing rows of newly added tables
+		Named        []string           // the publications to report if the publisher lacks them
 		CreateSlot   bool
 		AlterSlot    bool   // only the failover option of the slot changes, and the tables stay
-		Alone        string // what the statement is called, if it may be no part of a transaction block
+		Alone        string // the statement's name, if it cannot run in a transaction block
 	}
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (c *CreatePlain) Tag() string { return "CREATE " + c.What }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (a *AlterPlain) Tag() string { return "ALTER " + a.What }

@@ -6,7 +6,7 @@ import (
 )
 
 type (
-	// CreatePublication makes a publication.
+	// CreatePublication creates a publication.
 	CreatePublication struct {
 		Publication desc.Publication
 		Tables      []desc.PublicationTable
@@ -16,15 +16,15 @@ type (
 	// AlterPublication changes its options, or what it publishes.
 	AlterPublication struct {
 		Publication types.OID
-		Options     func(*desc.Publication) // nil: what it publishes
+		Options     func(*desc.Publication) // nil if the statement changes the tables and schemas instead
 		How         byte                    // 'a' adds, 'd' drops, 's' sets
 		Tables      []desc.PublicationTable
 		Schemas     []types.OID
 	}
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreatePublication) Tag() string { return "CREATE PUBLICATION" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*AlterPublication) Tag() string { return "ALTER PUBLICATION" }

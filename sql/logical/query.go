@@ -1,10 +1,8 @@
-// Package logical is what a statement means: a bound query, close to how it was
-// written, in which every name is resolved and every expression typed.
+// Package logical defines bound statements, the output of the binder: every name is resolved and every expression has a type. A
+// Query is a SELECT or a data-modifying statement, and a Utility is DDL.
 //
-// It is PostgreSQL's Query rather than an algebra: target list, FROM items,
-// conditions, grouping. That is the form from which a view is printed back
-// (sql/deparse) and from which the planner makes its algebra. Queries are
-// immutable once bound.
+// Query corresponds to PostgreSQL's query tree rather than to relational algebra: it has a target list, FROM items, conditions
+// and grouping. sql/deparse prints views from it, and the planner derives its algebra from it. A query is immutable once bound.
 package logical
 
 import (
@@ -20,7 +18,7 @@ import (
 	"datapunk/types"
 )
 
-// Command is what a query does.
+// Command is the kind of a query.
 type Command uint8
 
 // The commands.
@@ -33,7 +31,8 @@ const (
 	Values // VALUES lists alone
 )
 
-// Soon are the first rows of a query: a number of them, or else a share. With neither, all are wanted at once.
+// Soon is the part of a result that is likely to be fetched (PostgreSQL's tuple fraction): a number of rows, or else a
+// fraction. The zero value means all rows.
 type Soon struct{ Rows, Share float64 }
 
 // Query is one SELECT, VALUES, INSERT, UPDATE, DELETE or MERGE.
@@ -49,12 +48,11 @@ type Query struct {
 	Groups        []GroupItem
 	GroupDistinct bool
 	Grouped       bool // has GROUP BY, HAVING or aggregates
-	// Dependent are columns that a grouped primary key determines.
+	// Dependent lists the columns that are functionally dependent on a grouped primary key.
 	Dependent []expr.Expr
-	Keys      []types.OID // the constraints that make them so
+	Keys      []types.OID // the constraints on which that relies
 	Having    expr.Expr
-	// Outward are aggregates of this query that stand in its subqueries, which see
-	// each as a column.
+	// Outward lists the aggregates of this query that are written in its subqueries, which reference each as an outer column.
 	Outward  []Outward
 	Windows  []WindowSpec
 	Distinct bool
@@ -77,17 +75,17 @@ type Query struct {
 	Aggregates   bool
 	Volatile     bool    // its own text calls a volatile function; optimizations ask Effects
 	effects      Effects // see CacheEffects
-	Barred       bool    // a security barrier stands between its conditions, which keep their order
+	Barred       bool    // its conditions must stay in order, because of a security barrier
 	// Outer lists the columns of enclosing queries that this one mentions.
 	Outer []expr.ColumnID
-	// Ruled is the statement that rules put this one in the place of, which then does nothing;
-	// Select is none. Before and After are what rules add to a statement, in the order in which it is
-	// done: each sees what those before it did.
+	// Ruled is the command that INSTEAD rules have replaced by this query, and which then does nothing. Select means none.
+	// Before and After are the actions that rules add, in execution order. Each sees the effects of the earlier ones.
 	Ruled         Command
 	Before, After []*Query
-	// Soon is how many of its rows the reader is likely to take. The planner alone sets and reads it, and no result depends on it.
+	// Soon is the part of the result that is likely to be fetched. Only the planner sets and reads it, and no result depends on
+	// it.
 	Soon Soon
-	// Silent: nobody gets its rows.
+	// Silent is set if the query's rows are discarded.
 	Silent bool
 	// Uses lists the relations the query reads or writes, views included, with
 	// the lock each needs.
@@ -96,13 +94,13 @@ type Query struct {
 	Needs []*Need
 }
 
-// ByRules tells that rules have changed a statement.
+// ByRules reports whether rewrite rules have changed the statement.
 func (q *Query) ByRules() bool { return q.Ruled != Select || len(q.Before)+len(q.After) > 0 }
 
 // GroupItem is an item of GROUP BY, or of ROLLUP, CUBE and GROUPING SETS.
 type GroupItem struct {
 	Kind  GroupKind
-	Keys  []int // of GroupKeys: over GroupBy
+	Keys  []int // for GroupKeys: indexes into GroupBy
 	Parts []GroupItem
 }
 
@@ -117,7 +115,7 @@ const (
 	GroupingSets
 )
 
-// Outward is an aggregate, or GROUPING, that subqueries see as a column of its query.
+// Outward is an outer-level aggregate or GROUPING call, which subqueries reference as a column of its query.
 type Outward struct {
 	ID        expr.ColumnID
 	Aggregate expr.Expr
@@ -129,19 +127,20 @@ type Use struct {
 	Mode     uint8 // kv.Mode
 }
 
-// Need is what a role must be allowed to do with a relation when the query runs: the session's user, or
-// the owner of the view that reads it. Each mention of a relation has its own.
+// Need is a privilege check that is made each time the query runs. It applies to the current user, or to the owner of the view
+// that references the relation. Each reference to a relation has its own.
 type Need struct {
 	Relation  types.OID
 	Level     compat.Level // of the shape by which Columns are numbered (desc.Relation.Level)
-	Function  types.OID    // instead: it is called
+	Function  types.OID    // set instead of Relation for the EXECUTE privilege
 	As        types.OID
 	Privilege desc.Privilege
-	// Columns are on which columns alone that would do; none for a privilege: any column.
+	// Columns lists the column privileges that suffice in place of the table's. If none is listed for a privilege, having it on
+	// any column suffices.
 	Columns []ColumnNeed
-	// Inner: the mention is in a subquery or a view.
+	// Inner is set if the reference is in a subquery or a view.
 	Inner bool
-	View  bool // it is a view that is read
+	View  bool // the relation is a view that is read
 }
 
 // ColumnNeed is the privileges needed on one column.
@@ -156,18 +155,18 @@ type Target struct {
 	Name string
 	Expr expr.Expr
 	Junk bool // not part of the result
-	// Where it came from, for RowDescription: a table's column, or 0.
+	// Table and Column identify the source column, for RowDescription. They are 0 for a computed value.
 	Table  types.OID
 	Column int16
 }
 
-// Sort is one key of an ORDER BY: a target, by place.
+// Sort is a key of ORDER BY. Target is an index into the target list.
 type Sort struct {
 	Target     int
 	Desc       bool
 	NullsFirst bool
 	Operator   types.OID // < or > of the type
-	Using      types.OID // the operator that was written, if it has another order than the type: the target is under that one
+	Using      types.OID // the USING operator, if its order differs from the type's; the target is then ordered by it
 }
 
 // WindowSpec is one window definition.
@@ -185,7 +184,7 @@ type Frame struct {
 	Start, End Bound
 	StartValue expr.Expr // offset, or nil
 	EndValue   expr.Expr
-	// InRange is the in_range support function for RANGE with an offset.
+	// StartInRange and EndInRange are the in_range support functions, for RANGE with an offset.
 	StartInRange, EndInRange types.OID
 	Exclude                  Exclusion
 	Default                  bool // no frame was written
@@ -225,12 +224,12 @@ const (
 	ExcludeTies
 )
 
-// Locking is FOR UPDATE and its kin.
+// Locking is a row-locking clause, such as FOR UPDATE.
 type Locking struct {
 	Strength uint8 // kv.Strength
 	Wait     uint8 // kv.WaitPolicy
 	Tables   []*TableRef
-	// Views are those that are locked. In a query that is to be stored their tables are not known.
+	// Views lists the locked views. In a query that is bound to be stored, their tables are not known.
 	Views []*SubqueryRef
 }
 
@@ -254,7 +253,7 @@ func Tables(item FromItem, table func(*TableRef), query func(*SubqueryRef)) {
 	}
 }
 
-// Col is one column a FROM item offers.
+// Col is an output column of a FROM item.
 type Col struct {
 	ID        expr.ColumnID
 	Name      string
@@ -262,9 +261,9 @@ type Col struct {
 	Mod       int32
 	Collation types.OID
 	Number    int16 // in a table
-	Hidden    bool  // not part of *: a system column, or one that came to a function's rows later
+	Hidden    bool  // not expanded by *: a system column, or one added to a function's row type later
 	Shadow    bool  // a shadow column, which only its name refers to (desc.Column.Shadow)
-	Aliased   bool  // the query gave it its name: a column of a relation, or of a join that has an alias
+	Aliased   bool  // the query named it: a column of a relation, or of an aliased join
 	// Of is the table of a column that stored expressions are bound over, where tableoid means that table.
 	Of types.OID
 }
@@ -287,19 +286,19 @@ type TableRef struct {
 	Alias    string
 	Aliased  bool // an alias was written
 	Cols     []Col
-	Target   bool // of the change
+	Target   bool // the target of INSERT, UPDATE, DELETE or MERGE
 	Only     bool
 	Sample   *Sample   // or nil
-	Of       *TableRef // of a table that stands for one from which it inherits: that reference
-	// Secure are the conditions of row-level security: no other may see the rows that they hide. Reader is
-	// the role that they are for, 0 if there are none.
+	Of       *TableRef // for a child in an expanded inheritance tree: the reference to the parent
+	// Secure has the row security conditions. No other condition may see the rows that they hide. Reader is the role to which
+	// they apply, or 0 if there are none.
 	Secure []expr.Expr
 	Reader types.OID
 	// User is the role whose privileges and user mapping apply: the current one, or the owner of a view.
 	User types.OID
 }
 
-// Sample is TABLESAMPLE: a share of the blocks or of the rows, or so many rows as an extension's method says.
+// Sample is TABLESAMPLE. It takes a fraction of the blocks or rows, or the number of rows that an extension's method returns.
 type Sample struct {
 	System bool
 	Method *function.Func // of an extension, or nil
@@ -314,14 +313,15 @@ type SubqueryRef struct {
 	Cols     []Col
 	Lateral  bool
 	View     *desc.Relation // or nil
-	Row      *types.Type    // that its rows are of, if it stands for a function
+	Row      *types.Type    // the row type, if the subquery replaces a function call
 	Aliased  bool           // an alias was written
 	ColAlias bool           // column aliases were written, and it is no view
-	Barrier  bool           // security_barrier: no condition sees the rows that it leaves out
+	Barrier  bool           // security_barrier: outer conditions must not see the rows that it filters out
 	Mark     Mark
 }
 
-// Mark is a column that is true in every row of a FROM item; 0 where nothing asks for it.
+// Mark is a column that is true in every row of a FROM item, and so is null where an outer join has no match. It is 0 if
+// nothing needs it.
 type Mark expr.ColumnID
 
 // CTERef reads a WITH query.
@@ -346,15 +346,16 @@ type CTE struct {
 	Trail        *Trail // of SEARCH and CYCLE, or nil
 }
 
-// Inlined tells whether it is planned in place of its one reference. The binder gives each reader of a NOT MATERIALIZED query its own.
+// Inlined reports whether the query is planned in place of its single reference. The binder makes a copy of a NOT MATERIALIZED
+// query for each reference.
 func (c *CTE) Inlined() bool {
 	return !c.Recursive && !c.Changes && c.Materialized <= 0 && c.References == 1 && c.Query.Effects().Repeatable()
 }
 
-// Trail is what SEARCH and CYCLE add to a recursive query: the query's terms compute it,
-// and its last columns are it.
+// Trail describes the columns that SEARCH and CYCLE append to a recursive query. The query's terms are rewritten to compute
+// them.
 type Trail struct {
-	Own         int    // columns before it
+	Own         int    // the number of columns before the appended ones
 	Left, Right *Query // the terms as they were written
 	Search      *Search
 	Cycle       *Cycle
@@ -375,7 +376,7 @@ type Cycle struct {
 	Path           string
 }
 
-// FunctionRef is functions in FROM: one, or several of ROWS FROM.
+// FunctionRef is a function call in FROM, or several calls in ROWS FROM.
 type FunctionRef struct {
 	Calls      []FunctionCall
 	Alias      string
@@ -387,16 +388,16 @@ type FunctionRef struct {
 	Mark       Mark
 }
 
-// FunctionCall is one function of a FunctionRef and how many columns it gives.
+// FunctionCall is one call of a FunctionRef, with the number of columns that it returns.
 type FunctionCall struct {
 	Expr    expr.Expr
 	Columns int
-	// Defined lists the types of a column definition list.
+	// Defined is set if the call has a column definition list.
 	Defined bool
 }
 
-// Numbers says for each column of a call which it is, whatever is added to or dropped from the relation whose
-// rows it returns: by the relation's numbers, or if it is a row of none by its place, from 1.
+// Numbers returns a stable number for each column of the call, which survives adding and dropping columns. If the function
+// returns a relation's row type, that is the relation's column number, and otherwise the 1-based position.
 func (c *FunctionCall) Numbers() []int16 {
 	list, t := make([]int16, c.Columns), c.Expr.Type().Undomained()
 	for i := range list {
@@ -447,8 +448,8 @@ type Join struct {
 	Cols   []Col
 }
 
-// Place says where a column under a join comes from: the item, counted from left to right with each join behind its
-// sides, and the column's number there.
+// Place locates the source of a column below a join. It returns the FROM item's index in a left-to-right postorder traversal,
+// and the column's number in that item.
 func (j *Join) Place(id expr.ColumnID) (item int, number int16) {
 	at := 0
 	var visit func(f FromItem) bool
@@ -526,20 +527,20 @@ type Labeling interface {
 	Detach(expr.Expr, expr.Typing) expr.Expr
 }
 
-// Change is what INSERT, UPDATE, DELETE or MERGE does.
+// Change has the parts of a query that are specific to INSERT, UPDATE, DELETE and MERGE.
 type Change struct {
 	Table   *TableRef
 	Columns []int16     // assigned, in order of Values (INSERT: of the source's columns)
-	Named   []int16     // which the statement gives values in any of its parts; errors may show them
+	Named   []int16     // all columns that any clause assigns; error messages may show their values
 	Values  []expr.Expr // of UPDATE; nil for INSERT
-	Paths   [][]Step    // of these, as Assign has them
+	Paths   [][]Step    // for each of Values; see Assign.Path
 	Source  *Query      // of INSERT: SELECT or VALUES
-	// Given are the columns of INSERT that the statement names, or means, with their values before
-	// defaults are put in; Overriding is SYSTEM, USER or "".
+	// Given has the explicit or implied column list of INSERT with its values, before defaults are filled in. Overriding is
+	// SYSTEM, USER or "".
 	Given      []Assign
 	Overriding string
-	// Full gives for every live column of the table the value it gets in an
-	// inserted row: over the source's target columns, defaults filled in.
+	// Full has the value of every live column in an inserted row, including defaults. The expressions reference the targets of
+	// Source.
 	Full      []Assign
 	Conflict  *Conflict
 	Returning []Target
@@ -558,7 +559,7 @@ type Change struct {
 	Versions [2]*RowVersion
 	// Action is the column by which Returning reads merge_action(), or 0.
 	Action expr.ColumnID
-	// Inserted and Updated are what row-level security asks of new rows, over NewRow.
+	// Inserted and Updated are the row security checks for new rows. They reference NewRow.
 	Inserted, Updated []Guard
 }
 
@@ -577,23 +578,22 @@ func (c *Change) VersionName(which int) string {
 	return cmp.Or(c.Versions[which].Alias, VersionNames[which])
 }
 
-// Guard is a condition of row-level security that a row must meet, or the statement fails; null is
-// false here.
+// Guard is a WITH CHECK condition, such as that of a row security policy. The statement fails if it is false or null for a row.
 type Guard struct {
 	Of     GuardedRow
-	Policy string         // that it is of, "" for all permissive ones together
-	View   *desc.Relation // whose condition it is, and of no policy; or nil
+	Policy string         // the restrictive policy; "" for all permissive ones combined
+	View   *desc.Relation // set if the condition is a view's instead of a policy's
 	Expr   expr.Expr
 }
 
-// GuardedRow is which row a Guard looks at.
+// GuardedRow says which row a Guard checks.
 type GuardedRow uint8
 
 // The rows.
 const (
 	FreshRow    GuardedRow = iota
-	ConflictRow            // that ON CONFLICT found
-	TargetRow              // that a clause of MERGE is to change
+	ConflictRow            // the existing row that ON CONFLICT found
+	TargetRow              // the row that a clause of MERGE is about to change
 )
 
 // MatchKind selects the joined rows to which a clause of MERGE applies.
@@ -606,28 +606,27 @@ const (
 	NotMatchedBySource
 )
 
-// When is one WHEN clause of MERGE: what is done to a row that matched, or did not, and
-// meets a condition.
+// When is a WHEN clause of MERGE.
 type When struct {
 	Match   MatchKind
 	Cond    expr.Expr // or nil
 	Command Command   // Insert, Update, Delete, or Select for DO NOTHING
-	Set     []Assign  // of UPDATE what is assigned, of INSERT as Change.Full
+	Set     []Assign  // the assignments of UPDATE; for INSERT, as in Change.Full
 	Guards  []Guard   // over the table's row
-	// Overriding is that of INSERT, as Change's.
+	// Overriding is as in Change, for INSERT.
 	Overriding string
 }
 
-// Assign gives one column its value.
+// Assign is an assignment to one column.
 type Assign struct {
 	Column int16
 	Expr   expr.Expr
-	// Path leads to the part of the column whose value Expr is. Only statements that are kept or shown have it: in others
-	// Expr is the whole column with the part replaced.
+	// Path leads to the field or element of the column that Expr is assigned to. It is set only in statements that are bound to
+	// be stored or printed. In others, Expr is the whole column with that part replaced.
 	Path []Step
 }
 
-// Step is a field of a row, or subscripts.
+// Step is a step of Assign.Path: a field selection or subscripts.
 type Step struct {
 	Row          *types.Type // nil: subscripts
 	Field        int
@@ -652,12 +651,12 @@ type Conflict struct {
 	Guards     []Guard // over Table.Cols
 	Excluded   *TableRef
 	Constraint string
-	// Keys and Given are how the statement says which indexes it means.
+	// Keys and Given are the conflict target and its WHERE clause, from which the arbiter indexes are inferred.
 	Keys  []ConflictKey
 	Given expr.Expr
-	// Unmatched: there is no such index, so the statement cannot be run.
+	// Unmatched is set if no index matches the conflict target, so that the statement cannot run.
 	Unmatched bool
-	// Perhaps are partial indexes that Given means if its parameters have the right values.
+	// Perhaps lists the partial indexes whose predicates Given implies only for some values of its parameters.
 	Perhaps []PartialIndex
 }
 
@@ -667,7 +666,7 @@ type PartialIndex struct {
 	Predicate expr.Expr
 }
 
-// Err tells why a clause cannot be run. There may be no clause.
+// Err returns the reason why the clause cannot run, or nil. c may be nil.
 func (c *Conflict) Err() error {
 	if c == nil || !c.Unmatched {
 		return nil
@@ -679,5 +678,5 @@ func (c *Conflict) Err() error {
 type ConflictKey struct {
 	Expr      expr.Expr
 	Collation types.OID // 0: any
-	Class     string    // of operators, "": any
+	Class     string    // operator class; "" matches any
 }

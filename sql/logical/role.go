@@ -6,12 +6,12 @@ import (
 )
 
 type (
-	// Grant gives or takes privileges on objects.
+	// Grant is GRANT or REVOKE of privileges on objects.
 	Grant struct {
 		Revoke     bool
 		Class      byte // as in catalog/privilege.Defaults: r relation, s sequence, n schema, d database, f function …
 		Objects    []desc.ID
-		Parameters []string       // settings, which are no objects until something is granted on them
+		Parameters []string       // names of settings, which have no descriptor until something is granted on them
 		Privileges desc.Privilege // 0 with All
 		All        bool
 		// Columns are privileges on single columns of the relations.
@@ -21,8 +21,8 @@ type (
 		Cascade  bool
 	}
 
-	// DefaultGrants is ALTER DEFAULT PRIVILEGES: a Grant, without objects, on what the
-	// roles will make, in the schemas or (none) anywhere.
+	// DefaultGrants is ALTER DEFAULT PRIVILEGES. Its Grant has no objects, and applies to those that Roles will create in
+	// Schemas or, if that is empty, anywhere.
 	DefaultGrants struct {
 		Grant
 		Roles   []types.OID
@@ -31,12 +31,12 @@ type (
 
 	// ColumnPrivilege is privileges on named columns.
 	ColumnPrivilege struct {
-		Privileges desc.Privilege // 0: all that columns have
+		Privileges desc.Privilege // 0 means all column privileges
 		Word       string         // of the privilege
 		Names      []string
 	}
 
-	// GrantRole makes roles members of others, or ends it.
+	// GrantRole grants or revokes membership in roles.
 	GrantRole struct {
 		Revoke  bool
 		Roles   []types.OID
@@ -47,7 +47,7 @@ type (
 		Cascade             bool
 	}
 
-	// CreateRole makes a role. Password is as given, plain or a verifier.
+	// CreateRole creates a role. Password is as given, plain or a verifier.
 	CreateRole struct {
 		What     string // ROLE, USER, GROUP: words of the tag
 		Role     desc.Role
@@ -66,18 +66,18 @@ type (
 		Attributes                              bool // anything but members is named
 		Password                                *string
 		NoPassword                              bool // PASSWORD NULL
-		OwnOnly                                 bool // nothing but the password
+		OwnOnly                                 bool // only the password changes
 		// Members are those of ALTER GROUP: to be added, or removed.
 		Members []types.OID
 		Remove  bool
 	}
 
-	// Configure is ALTER ROLE or DATABASE … SET: a default of a setting.
+	// Configure is ALTER ROLE … SET or ALTER DATABASE … SET, which changes the default of a setting.
 	Configure struct {
 		What     string
 		Role     types.OID // 0: every role
 		Database types.OID // 0: every database
-		In       string    // the database by its name, for which a role may do less than for itself
+		In       string    // the database's name in IN DATABASE, for which privileges are checked more strictly
 		Name     string    // "": RESET ALL
 		Value    string
 		Reset    bool
@@ -105,7 +105,7 @@ type (
 	// Comment sets or (Text nil) removes a comment.
 	Comment struct {
 		On   desc.ID
-		What string // its kind and name as the statement has them
+		What string // the object's kind and name as written
 		Text *string
 		// NotNull says that On is a column, and that the comment is on its NOT NULL constraint.
 		NotNull bool
@@ -117,7 +117,7 @@ type (
 		Provider string
 	}
 
-	// CreateDatabase makes a database out of a template.
+	// CreateDatabase creates a database out of a template.
 	CreateDatabase struct {
 		Database desc.Database
 		Template types.OID
@@ -139,7 +139,7 @@ type (
 	}
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (g *Grant) Tag() string {
 	if g.Revoke {
 		return "REVOKE"
@@ -147,10 +147,10 @@ func (g *Grant) Tag() string {
 	return "GRANT"
 }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*DefaultGrants) Tag() string { return "ALTER DEFAULT PRIVILEGES" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (g *GrantRole) Tag() string {
 	if g.Revoke {
 		return "REVOKE ROLE"
@@ -158,35 +158,35 @@ func (g *GrantRole) Tag() string {
 	return "GRANT ROLE"
 }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateRole) Tag() string { return "CREATE ROLE" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*AlterRole) Tag() string { return "ALTER ROLE" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (c *Configure) Tag() string { return "ALTER " + c.What }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*DropRole) Tag() string { return "DROP ROLE" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*DropOwned) Tag() string { return "DROP OWNED" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*ReassignOwned) Tag() string { return "REASSIGN OWNED" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*Comment) Tag() string { return "COMMENT" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*SecurityLabel) Tag() string { return "SECURITY LABEL" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateDatabase) Tag() string { return "CREATE DATABASE" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*AlterDatabase) Tag() string { return "ALTER DATABASE" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*DropDatabase) Tag() string { return "DROP DATABASE" }

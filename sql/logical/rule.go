@@ -8,7 +8,7 @@ type (
 		What    string         // the tag: CREATE RULE, DROP POLICY
 		Bound   *desc.Relation // as it was when the statement was bound
 		Change  func(*desc.Relation) error
-		Missing string // passed over by IF EXISTS
+		Missing string // describes the object that IF EXISTS skipped
 	}
 
 	// SwitchRule is ENABLE and DISABLE RULE.
@@ -17,11 +17,11 @@ type (
 		Enabled byte // as in desc.Rule
 	}
 
-	// SetSecurity is ENABLE, DISABLE, FORCE and NO FORCE ROW LEVEL SECURITY; what it leaves is nil.
+	// SetSecurity is ENABLE, DISABLE, FORCE or NO FORCE ROW LEVEL SECURITY. A nil field leaves its flag unchanged.
 	SetSecurity struct{ Secured, Forced *bool }
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (c *ChangeParts) Tag() string { return c.What }
 
 func (*SwitchRule) action()  {}

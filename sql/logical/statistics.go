@@ -3,23 +3,23 @@ package logical
 import "datapunk/catalog/desc"
 
 type (
-	// CreateStatistics makes a statistics object; one without a name gets one.
+	// CreateStatistics creates an extended statistics object. A missing name is generated.
 	CreateStatistics struct {
 		Object      desc.StatisticsObject
 		IfNotExists bool
-		Comment     string // that LIKE copies
+		Comment     string // copied by LIKE
 	}
 
-	// AlterStatistics sets how much ANALYZE is to find out for a statistics object.
+	// AlterStatistics sets the statistics target of a statistics object.
 	AlterStatistics struct {
 		Object  desc.ID
 		Target  int32
-		Missing string // passed over by IF EXISTS
+		Missing string // describes the object that IF EXISTS skipped
 	}
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateStatistics) Tag() string { return "CREATE STATISTICS" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*AlterStatistics) Tag() string { return "ALTER STATISTICS" }

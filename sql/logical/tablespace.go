@@ -6,16 +6,16 @@ import (
 )
 
 type (
-	// CreateTablespace makes a tablespace.
+	// CreateTablespace creates a tablespace.
 	CreateTablespace struct {
-		desc.Tablespace // without an owner: the user's
+		desc.Tablespace // Owner defaults to the current user
 		Location        string
 	}
 
-	// DropTablespace removes an empty one.
+	// DropTablespace drops an empty tablespace.
 	DropTablespace struct {
 		Space   types.OID
-		Missing string // what there is not, if that is no error
+		Missing string // describes the object that IF EXISTS skipped
 	}
 
 	// MoveAll moves all relations of a kind from one tablespace of the database to another.
@@ -24,16 +24,16 @@ type (
 		Kind     desc.RelKind
 		From, To types.OID
 		FromName string
-		Owners   []types.OID // whose, nil: everybody's
+		Owners   []types.OID // OWNED BY; nil means all owners
 		NoWait   bool
 	}
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateTablespace) Tag() string { return "CREATE TABLESPACE" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*DropTablespace) Tag() string { return "DROP TABLESPACE" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (m *MoveAll) Tag() string { return "ALTER " + m.What }

@@ -3,21 +3,21 @@ package logical
 import "datapunk/catalog/desc"
 
 type (
-	// CreateTrigger makes a trigger, or replaces one of the same name.
+	// CreateTrigger creates a trigger, or replaces one of the same name.
 	CreateTrigger struct {
 		Trigger desc.TriggerDef
 		Replace bool
 	}
 
-	// EnableTriggers is ALTER TABLE … ENABLE or DISABLE TRIGGER: of one trigger, or of all if Name is
-	// "": those by which constraints are kept too, unless User.
+	// EnableTriggers is ALTER TABLE … ENABLE or DISABLE TRIGGER. If Name is "", it applies to all triggers, including the
+	// internal ones of constraints unless User is set.
 	EnableTriggers struct {
 		Name    string
 		User    bool
-		Only    bool // not in the partitions
-		Enabled byte // as in desc.TriggerDefDef
+		Only    bool // do not recurse to partitions
+		Enabled byte // as in desc.TriggerDef
 	}
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateTrigger) Tag() string { return "CREATE TRIGGER" }

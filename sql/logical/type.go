@@ -6,13 +6,14 @@ import (
 )
 
 type (
-	// CreateType makes an enum, whose labels have names alone, or a domain.
+	// CreateType creates a type that desc.Type describes, such as an enum or a domain. An enum's labels have only their names
+	// set.
 	CreateType struct {
 		Type desc.Type
 		Temp bool
 	}
 
-	// CreateComposite makes a composite type.
+	// CreateComposite creates a composite type.
 	CreateComposite struct {
 		Schema  types.OID
 		Name    string
@@ -20,7 +21,7 @@ type (
 		Columns []desc.Column
 	}
 
-	// CreateRange makes a range type and its multirange type; that has a name of its own, or "".
+	// CreateRange creates a range type and its multirange type. Multirange is the latter's name, or "" to generate one.
 	CreateRange struct {
 		Type             desc.Type
 		Temp             bool
@@ -29,12 +30,12 @@ type (
 		MultirangeTemp   bool
 	}
 
-	// AlterEnum adds a label (New), or gives one (Old) another name.
+	// AlterEnum adds the label New, or renames Old to New.
 	AlterEnum struct {
 		Type        types.OID
 		Old, New    string
-		Neighbor    string // "": at the end
-		After       bool   // of the neighbor
+		Neighbor    string // "" appends the label
+		After       bool   // AFTER rather than BEFORE Neighbor
 		IfNotExists bool
 	}
 
@@ -46,7 +47,7 @@ type (
 	}
 )
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (c *CreateType) Tag() string {
 	if c.Type.Domain != nil {
 		return "CREATE DOMAIN"
@@ -54,14 +55,14 @@ func (c *CreateType) Tag() string {
 	return "CREATE TYPE"
 }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateComposite) Tag() string { return "CREATE TYPE" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*AlterEnum) Tag() string { return "ALTER TYPE" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*AlterBaseType) Tag() string { return "ALTER TYPE" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateRange) Tag() string { return "CREATE TYPE" }

@@ -9,20 +9,20 @@ import (
 // Utility is a statement that changes the catalog. Names are resolved as far as
 // they exist; expressions are in stored form (sql/deparse).
 type Utility interface {
-	// Tag is the command tag.
+	// Tag returns the command tag.
 	Tag() string
 }
 
 type (
-	// CreateTable makes a table.
+	// CreateTable creates a table.
 	CreateTable struct {
-		Reads           []*Need   // of the query whose rows it gets
+		Reads           []*Need   // the privileges for the query that fills it
 		OID             types.OID // 0 unless its own expressions name it
 		Schema          types.OID
 		Name            string
 		IfNotExists     bool
 		Columns         []desc.Column
-		Serial          []Serial // sequences to be made for columns
+		Serial          []Serial // sequences to create for columns
 		Constraints     []Constraint
 		Unlogged        bool
 		Temp            bool
@@ -34,13 +34,13 @@ type (
 		Bound           *PartitionBound     // of a partition
 		Indexes         []CreateIndex       // of LIKE … INCLUDING INDEXES
 		Statistics      []CreateStatistics  // of LIKE … INCLUDING STATISTICS
-		Comments        map[int]string      // of LIKE … INCLUDING COMMENTS, by place of the column
+		Comments        map[int]string      // from LIKE … INCLUDING COMMENTS, by column index
 		NotNullComments map[int]string      // the same for its NOT NULL constraint
 		Method          types.OID           // its access method, or 0
 		Space           types.OID           // the tablespace that it names, or 0
 		View            *desc.ViewDef       // of a materialized view
 		Source          *desc.ForeignSource // of a foreign table
-		Needs           []desc.Need         // of its query
+		Needs           []desc.Need         // the dependencies of its query
 	}
 
 	// Drop removes objects.
@@ -48,29 +48,29 @@ type (
 		What    string // TABLE, INDEX, SCHEMA, SEQUENCE, VIEW
 		Objects []desc.ID
 		Cascade bool
-		Missing []string // names that IF EXISTS passed over, for notices
-		// Called are the objects' names as the statement has them, for errors; nil: as they are.
+		Missing []string // describes the objects that IF EXISTS skipped, for notices
+		// Called has the objects' names as written, for error messages. If it is nil, their catalog names are used.
 		Called []string
-		// Concurrently: one index, in several transactions, beside readers and writers.
+		// Concurrently drops a single index in several transactions, without blocking readers and writers.
 		Concurrently bool
 	}
 
-	// CreateIndex makes an index.
+	// CreateIndex creates an index.
 	CreateIndex struct {
 		Table       types.OID
-		Bound       *desc.Relation // the table as it was when Def was bound; nil for one just made
-		Name        string         // "": chosen
+		Bound       *desc.Relation // the table when Def was bound; nil if the same statement creates it
+		Name        string         // "" generates a name
 		Def         desc.IndexDef
 		Options     []string
-		Space       types.OID // as of CreateTable
+		Space       types.OID // see CreateTable
 		IfNotExists bool
-		Only        bool   // not on the partitions
-		Comment     string // that LIKE copies
-		// Concurrently: in several transactions, beside writers.
+		Only        bool   // do not recurse to partitions
+		Comment     string // copied by LIKE
+		// Concurrently builds the index in several transactions, without blocking writers.
 		Concurrently bool
 	}
 
-	// CreateSchema makes a schema.
+	// CreateSchema creates a schema.
 	CreateSchema struct {
 		Name        string
 		Owner       types.OID
@@ -80,13 +80,13 @@ type (
 	// Truncate empties tables.
 	Truncate struct {
 		Tables  []types.OID
-		Only    map[types.OID]bool // not those that inherit from it
+		Only    map[types.OID]bool // the tables named with ONLY
 		Temp    types.OID          // the session's temporary schema
 		Cascade bool
 		Restart bool // RESTART IDENTITY
 	}
 
-	// CreateSequence makes a sequence.
+	// CreateSequence creates a sequence.
 	CreateSequence struct {
 		Temp        bool
 		Unlogged    bool
@@ -107,30 +107,30 @@ type PartitionBound struct {
 	Location           int32 // in the statement, for errors; 0 unknown
 }
 
-// BoundValue is an expression without columns, or (Edge) MINVALUE -1 and MAXVALUE 1.
+// BoundValue is a value of a partition bound: an expression without columns, or MINVALUE (Edge -1) or MAXVALUE (Edge 1).
 type BoundValue struct {
 	Expr expr.Expr
 	Edge int8
 }
 
-// Serial asks for a sequence of a column.
+// Serial describes the sequence to create for a serial or identity column.
 type Serial struct {
-	Column   int // place in CreateTable.Columns
+	Column   int // index into CreateTable.Columns
 	Def      desc.SequenceDef
 	Identity bool
 	Logging  desc.Persistence // LOGGED or UNLOGGED; 0 follows the table
-	Name     string           // "": chosen
-	Made     types.OID        // the sequence, if it is there before the table
+	Name     string           // "" generates a name
+	Made     types.OID        // the sequence, if it is created before the table
 }
 
 // Constraint is a table constraint to be made. Kind is 'p', 'u', 'c' or 'f'.
 type Constraint struct {
 	Kind       byte
-	Name       string // "": chosen
+	Name       string // "" generates a name
 	Columns    []string
 	Expr       string // CHECK
 	Mentions   []int16
-	Whole      bool      // a condition on the row as a whole
+	Whole      bool      // the condition has a whole-row reference
 	Target     types.OID // FOREIGN KEY; 0: the table itself
 	Keys       []string
 	Match      byte
@@ -145,21 +145,21 @@ type Constraint struct {
 	NoInherit           bool
 	Index               types.OID // USING INDEX
 	Options             []string  // of the index
-	Space               types.OID // of the index, as of CreateTable
+	Space               types.OID // the index's tablespace; see CreateTable
 	Include             []string
 	NullsEqual          bool
-	Inherited           int16 // as of desc.Check
+	Inherited           int16 // see desc.Check
 	Foreign             bool
-	Part                types.OID // the constraint of the partitioned table that it is a part of
-	Only                bool      // not for the tables that inherit from it
+	Part                types.OID // the corresponding constraint of the partitioned table
+	Only                bool      // do not recurse to child tables
 	// Excludes is the index of EXCLUDE, Operators are those of its keys.
 	Excludes  *desc.IndexDef
 	Operators []types.OID
 	Position  int    // in the statement's text, for errors; 0: unknown
-	Comment   string // that LIKE copies: of a check, or else of the index
+	Comment   string // copied by LIKE: the comment on a check, or else on the index
 }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (t *CreateTable) Tag() string {
 	switch {
 	case t.View != nil:
@@ -170,17 +170,17 @@ func (t *CreateTable) Tag() string {
 	return "CREATE TABLE"
 }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (d *Drop) Tag() string { return "DROP " + d.What }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateIndex) Tag() string { return "CREATE INDEX" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateSchema) Tag() string { return "CREATE SCHEMA" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*CreateSequence) Tag() string { return "CREATE SEQUENCE" }
 
-// Tag is the command tag.
+// Tag implements Utility.
 func (*Truncate) Tag() string { return "TRUNCATE TABLE" }
