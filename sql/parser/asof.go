@@ -10,9 +10,9 @@ import (
 // AsOfHint says how to write what other systems call ASOF JOIN.
 const AsOfHint = "Write JOIN LATERAL (SELECT … FROM b WHERE b.k = a.k AND b.t <= a.t ORDER BY b.t DESC LIMIT 1) b ON true, which is planned as an as-of join."
 
-// AsOfJoin is the offset of the word in "a ASOF [LEFT] JOIN b", which the grammar takes for an alias of a; -1 if a text has
-// none. The word is taken for a name if AS stands before it, if the text has it anywhere else as one, or if the line ends behind
-// it, as in the views of a dump.
+// AsOfJoin returns the offset of ASOF in "a ASOF [LEFT] JOIN b", which the grammar parses as an alias of a, or -1. The word
+// counts as an alias if AS precedes it, if the text uses it as a name elsewhere, or if it ends a line, as in the views of a
+// dump.
 func AsOfJoin(sql string) int {
 	found, before := -1, ""
 	for start, i := nextToken(sql, 0); start < len(sql); start, i = nextToken(sql, i) {
@@ -28,7 +28,7 @@ func AsOfJoin(sql string) int {
 	return found
 }
 
-// joins tells whether a text goes on with a join in the same line.
+// joins reports whether a text continues with a join on the same line.
 func joins(rest string) bool {
 	rest = strings.TrimLeft(rest, " \t")
 	end := 0

@@ -8,11 +8,11 @@ import (
 	"datapunk/internal/sqlscan"
 )
 
-// Where standard_conforming_strings is off, a backslash escapes in every string. Such texts are respelled as they come in and go
-// out, so that all else knows one spelling alone.
+// With standard_conforming_strings off, a backslash is an escape in every string. Such texts are rewritten on input and output,
+// so that all other code sees only the standard syntax.
 
-// Conforming puts an E before the strings that need one, in a text that was written with the setting off. It gives a warning for each,
-// too, which escape_string_warning asks for.
+// Conforming adds the prefix E to the strings that need it, in a text written with that setting off. It also returns a warning
+// for each, for escape_string_warning.
 func Conforming(sql string) (text string, warnings []*pgerr.Error, err error) {
 	if !strings.Contains(sql, `\`) && !strings.Contains(sql, "&'") {
 		return sql, nil, nil
@@ -47,7 +47,7 @@ func Conforming(sql string) (text string, warnings []*pgerr.Error, err error) {
 	return out.String() + sql[done:], warnings, nil
 }
 
-// escapeWarning is for a string whose first backslash stands before escaped.
+// escapeWarning returns the warning for a string in which escaped follows the first backslash.
 func escapeWarning(escaped string) *pgerr.Error {
 	what, hint := "escape", `Use the escape string syntax for escapes, e.g., E'\r\n'.`
 	if strings.HasPrefix(escaped, "'") {
@@ -73,7 +73,7 @@ func RejectBackslashQuotes(sql string) error {
 	return nil
 }
 
-// Nonconforming doubles the backslashes in the strings of a text, for a reader who has the setting off.
+// Nonconforming doubles the backslashes in the strings of a text, for a client that has the setting off.
 func Nonconforming(sql string) string {
 	var out strings.Builder
 	done := 0

@@ -131,7 +131,7 @@ func (r *respelling) period(i int) repair {
 	return r.lastKeyClause(i, clause, pg.ConstrType_CONSTR_FOREIGN)
 }
 
-// afterAttribute lists what may follow an attribute of a constraint.
+// afterAttribute lists the tokens that may follow an attribute of a constraint.
 var afterAttribute = append(strings.Fields(
 	", ) ; not null no deferrable initially enforced constraint check default unique primary references generated collate create grant"), "")
 

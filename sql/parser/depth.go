@@ -18,7 +18,7 @@ func levels(sql string) int {
 	depth, most, measured := 0, 0, 0
 	for i := 0; i < len(sql); {
 		c := sql[i]
-		if c == ' ' { // of which a shortened text mostly consists
+		if c == ' ' { // a shortened text consists mostly of blanks
 			i++
 			continue
 		}

@@ -9,9 +9,8 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// messages gives the SQLSTATE and hint of the scanner's and grammar's messages,
-// by how they begin; what is not listed is a syntax error (42601).
-// Source: PostgreSQL's scan.l, gram.y and parser.c.
+// messages has the SQLSTATE and hint for the messages of the scanner and the grammar, by prefix. Any other message is a syntax
+// error (42601). Source: PostgreSQL's scan.l, gram.y and parser.c.
 var messages = []struct {
 	prefix string
 	code   pgerr.Code
@@ -55,7 +54,7 @@ var messages = []struct {
 	{"out of memory", pgerr.OutOfMemory, ""},
 }
 
-// details are those of the grammar's messages.
+// details has the DETAIL for some messages of the grammar.
 var details = map[string]string{
 	"invalid publication object list": "One of TABLE or TABLES IN SCHEMA must be specified before a standalone table or schema name.",
 }
@@ -64,7 +63,7 @@ var details = map[string]string{
 func translate(err error) error {
 	var e *raw.Error
 	if !errors.As(err, &e) {
-		return err // it has been told in our words
+		return err // it is already one of our errors
 	}
 	result := &pgerr.Error{Code: pgerr.SyntaxError, Message: e.Message, Position: e.Cursorpos,
 		File: e.Filename, Line: e.Lineno, Routine: e.Funcname, Detail: details[e.Message]}

@@ -12,8 +12,8 @@ import (
 	"datapunk/internal/sqlscan"
 )
 
-// Lifted is a statement's text with its literals and comments taken out: statements that differ in
-// them alone have one Key, and can share a parse and a plan.
+// Lifted is a statement's text normalized by removing its literals and comments. Statements that differ only in those have the
+// same Key, and can share a parse tree and a plan.
 type Lifted struct {
 	Key      []byte
 	Literals []Literal
@@ -29,11 +29,11 @@ type Literal struct {
 	minus int
 }
 
-// LiteralKind is what the grammar takes a literal for.
+// LiteralKind is the type that the grammar gives a literal.
 type LiteralKind byte
 
-// The kinds, by the letter that stands for each in a Key: an integer of 4 or 8 bytes, a
-// larger one, a number with a fraction, a string of a type yet to be found.
+// The kinds, each with the letter that replaces it in a Key: an integer of 4 or 8 bytes, a larger integer, a number with a
+// fraction, and a string of unknown type.
 const (
 	Int4    LiteralKind = '4'
 	Int8    LiteralKind = '8'
@@ -42,9 +42,9 @@ const (
 	String  LiteralKind = 's'
 )
 
-// Lift takes the literals and comments out of a text, reusing l. It refuses (false) whatever a plain scan could take wrongly: several
-// statements, hints, comments within comments, dollar quotes, strings with a prefix or a backslash, numbers other than 12 and 1.5.
-// Only SELECT, INSERT, UPDATE and DELETE are lifted, also behind WITH.
+// Lift normalizes a text, reusing l. It returns false for anything that a simple scan could misread: several statements, hints,
+// nested comments, dollar quotes, strings with a prefix or a backslash, and numbers in forms other than 12 and 1.5. It handles
+// only SELECT, INSERT, UPDATE and DELETE, optionally after WITH.
 func (l *Lifted) Lift(sql string) bool {
 	l.Key, l.Literals = l.Key[:0], l.Literals[:0]
 	i := gap(sql, 0)
@@ -112,7 +112,7 @@ func gap(sql string, i int) int {
 	return i
 }
 
-// number takes out the number at start, and returns the offset behind it or -1.
+// number extracts the number at start, and returns the offset after it, or -1.
 func (l *Lifted) number(sql string, start, minus int) int {
 	digits := func(i int) int {
 		for i < len(sql) && sqlscan.IsDigit(sql[i]) {
@@ -133,7 +133,7 @@ func (l *Lifted) number(sql string, start, minus int) int {
 	return end
 }
 
-// quoted takes out the string at start, and returns the offset behind it or -1.
+// quoted extracts the string at start, and returns the offset after it, or -1.
 func (l *Lifted) quoted(sql string, start int) int {
 	end, _ := sqlscan.QuoteEnd(sql, start+1, "'", false)
 	whole := sql[start:end]
@@ -148,7 +148,7 @@ func (l *Lifted) add(n Literal) {
 	l.Literals, l.Key = append(l.Literals, n), append(l.Key, '#', byte(n.Kind))
 }
 
-// liftable tells by its first word a statement whose literals may be lifted.
+// liftable reports whether a statement's first word allows its literals to be lifted.
 func liftable(sql string) bool {
 	for _, word := range []string{"select", "update", "insert", "delete", "with"} {
 		if len(sql) > len(word) && strings.EqualFold(sql[:len(word)], word) {
@@ -158,11 +158,11 @@ func liftable(sql string) bool {
 	return false
 }
 
-// integerKind is how large an integer literal is.
+// integerKind classifies an integer literal by its size.
 func integerKind(digits string) LiteralKind {
 	n, err := strconv.ParseInt(digits, 10, 64)
 	switch {
-	case err != nil, n == -math.MinInt32: // whose type depends on its sign
+	case err != nil, n == -math.MinInt32: // its type depends on its sign
 		return Large
 	case n > math.MaxInt32:
 		return Int8
@@ -170,11 +170,10 @@ func integerKind(digits string) LiteralKind {
 	return Int4
 }
 
-// Parameterize puts parameters in place of a statement's literals but those that stay, $1 for the first,
-// and tells which of the numbers include the minus sign before them. It refuses (ok false) a statement with
-// other literals that are more than an operand or a value to store: a type's length, ORDER BY 1, a named
-// column. These are added to stay; the statement is of no use then. With arguments, the arguments of functions and casts and the
-// elements of arrays may be parameters too.
+// Parameterize replaces a statement's literals, except those marked in stay, by parameters numbered from $1. negative reports
+// which numbers include a preceding minus sign. If a literal is more than an operand or a value to store, such as a type's
+// length, ORDER BY 1 or a named column, it marks that in stay and returns ok = false; the statement is then unusable. If
+// arguments is set, the arguments of functions and casts and the elements of arrays may become parameters too.
 func (l *Lifted) Parameterize(s *Statement, stay []bool, arguments bool) (negative []bool, ok bool) {
 	p := &parameters{arguments: arguments, at: map[int32]int{}, negative: make([]bool, len(l.Literals)), found: make([]bool, len(l.Literals)), numbers: make([]int32, len(l.Literals))}
 	next := int32(1)
@@ -215,9 +214,9 @@ var operands = map[protoreflect.FullName]bool{
 	"pg_query.A_Expr.lexpr": true, "pg_query.A_Expr.rexpr": true, "pg_query.List.items": true, "pg_query.SelectStmt.values_lists": true,
 }
 
-// walk goes down the tree; operand tells that a constant right here may be a parameter.
+// walk traverses the tree. operand says that a constant at this node may become a parameter.
 func (p *parameters) walk(m protoreflect.Message, operand bool) {
-	if _, ok := m.Interface().(*pg.InferClause); ok { // its values tell which index ON CONFLICT means
+	if _, ok := m.Interface().(*pg.InferClause); ok { // its values determine the index of ON CONFLICT
 		return
 	}
 	if n, ok := m.Interface().(*pg.Node); ok {
@@ -330,8 +329,8 @@ func appendConstants(list []*pg.Node, n *pg.Node) (_ []*pg.Node, ok bool) {
 	return list, ok
 }
 
-// hasGroupingSets tells such a SELECT. Its keys have to be spelled alike wherever they stand: a + $1 is not the key a + $2, and would
-// be computed of the key a, which is null in other rows.
+// hasGroupingSets reports whether m is a SELECT with grouping sets. Its keys must be spelled identically everywhere: a + $1
+// would not match the key a + $2, and would be computed from the key a, which is null in other grouping sets.
 func hasGroupingSets(m protoreflect.Message) bool {
 	s, ok := m.Interface().(*pg.SelectStmt)
 	return ok && slices.ContainsFunc(s.GroupClause, func(n *pg.Node) bool { return n.GetGroupingSet() != nil })

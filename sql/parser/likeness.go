@@ -13,9 +13,9 @@ import (
 	"datapunk/internal/sqlscan"
 )
 
-// Likeness finds out what a statement has in common with others, whatever blanks and comments they have and, with constants,
-// whatever constants: a number, and its text with parameters in their place. A statement that is prepared is like itself
-// when it is not.
+// Likeness computes a statement's fingerprint and normalized text. The fingerprint ignores white space and comments and, if
+// constants is set, the values of constants, which the text replaces by parameters. Preparing a statement does not change its
+// fingerprint.
 //
 // The library could do both, but not for each tree: it does not expect empty texts where a file's name is, and calls itself for
 // each level.
@@ -54,14 +54,14 @@ func Pattern(sql string) string {
 	return s.text(sql, func() string { return "?" })
 }
 
-// shape takes out of a tree what differs between statements that are alike.
+// shape removes from a tree whatever may differ between statements with the same fingerprint.
 type shape struct {
 	constants bool
 	at        []int // where these were
 	params    int32 // the greatest number of a parameter
 }
 
-// places are the fields right under which a number is no constant but says which column is meant, or how long a type is.
+// places has the fields in which a number is not a constant, but a column position or a type modifier.
 var places = map[protoreflect.FullName]bool{"pg_query.SortBy.node": true, "pg_query.SelectStmt.group_clause": true, "pg_query.TypeName.typmods": true}
 
 func (s *shape) walk(m protoreflect.Message, place bool) {
@@ -99,13 +99,13 @@ func (s *shape) walk(m protoreflect.Message, place bool) {
 	}
 }
 
-// parameter is one that the statement does not have yet.
+// parameter returns the next unused parameter symbol.
 func (s *shape) parameter() string {
 	s.params++
 	return "$" + strconv.Itoa(int(s.params))
 }
 
-// text puts something else in place of the constants.
+// text replaces each constant in sql by the result of instead.
 func (s *shape) text(sql string, instead func() string) string {
 	slices.Sort(s.at)
 	var out strings.Builder
@@ -150,7 +150,7 @@ func constantEnd(sql string, i int) int {
 	return i
 }
 
-// exponent tells whether a sign belongs to a number: 1e-5.
+// exponent reports whether a sign belongs to a number: 1e-5.
 func exponent(sql string, sign int) bool {
 	start := sign - 1
 	for start > 0 && (sqlscan.IsIdent(sql[start-1]) || sql[start-1] == '.') {

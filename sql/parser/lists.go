@@ -11,9 +11,9 @@ import (
 	"datapunk/internal/sqlscan"
 )
 
-// Programs insert thousands of rows with one VALUES, and ask for thousands of keys with one IN. The grammar takes far longer
-// for each literal than there is to know about it, so of long lists of plain literals it gets the first two items alone, with
-// blanks in place of the others, and these are put into its tree. All else keeps its offset.
+// Programs insert thousands of rows with one VALUES, and look up thousands of keys with one IN. The grammar is slow for each
+// literal. So in a long list of plain literals, it sees only the first two items, with blanks in place of the others. Those are
+// parsed here and spliced into its tree. All offsets stay valid.
 const (
 	longText = 8 << 10 // is worth a look
 	longList = 64      // literals
@@ -23,13 +23,13 @@ const (
 // shortened is a text without the items of its long lists.
 type shortened struct {
 	sql   string
-	text  []byte // nil: there are none
+	text  []byte // nil if nothing was cut
 	cuts  map[int32]*cut
 	saved int // bytes
 	literals
 }
 
-// cut is items that are missing behind another one, known by the offset of its first literal.
+// cut is a run of items that were removed after another item, which is identified by the offset of its first literal.
 type cut struct {
 	items []*pg.Node
 	rows  bool // of literals
@@ -56,7 +56,8 @@ func shorten(sql string) *shortened {
 	return s
 }
 
-// list cuts a list that begins with a bracket, or rows of which this is the first, and tells where to go on.
+// list cuts the list that starts at a bracket, or the rows of which that is the first. It returns the offset at which to
+// continue.
 func (s *shortened) list(open int) int {
 	first, end := s.row(s.sql, open)
 	if first == nil {
@@ -85,7 +86,7 @@ func (s *shortened) list(open int) int {
 	return end
 }
 
-// another is where the next row begins behind one, or 0.
+// another returns the offset of the row after the one that ends at end, or 0.
 func (s *shortened) another(end int) int {
 	i := blanks(s.sql, end)
 	if i == len(s.sql) || s.sql[i] != ',' {
@@ -97,7 +98,7 @@ func (s *shortened) another(end int) int {
 	return i
 }
 
-// behind is where the comma is that follows a literal.
+// behind returns the offset of the comma after a literal.
 func (s *shortened) behind(n *pg.Node) int {
 	_, end := (&literals{}).literal(s.sql, int(offset(n)))
 	return blanks(s.sql, end)
@@ -114,8 +115,8 @@ func (s *shortened) cut(after int32, c *cut, from, to int) {
 	s.saved += to - from
 }
 
-// parse gives the tree of a text that is lists of literals for the most part; nil: it is not, or there is something about it
-// that the grammar has to say itself.
+// parse returns the tree of a text that consists mostly of lists of literals. It returns nil for any other text, or if the
+// grammar must see the whole text.
 func (s *shortened) parse(mark string) *pg.ParseResult {
 	if 2*s.saved < len(s.sql) {
 		return nil
@@ -127,7 +128,7 @@ func (s *shortened) parse(mark string) *pg.ParseResult {
 	return tree
 }
 
-// restore puts what was cut into the tree, and tells whether all of it has found its place.
+// restore splices the removed items into the tree, and reports whether all of them were placed.
 func (s *shortened) restore(tree *pg.ParseResult) bool {
 	s.walk(tree.ProtoReflect())
 	for _, c := range s.cuts {
@@ -169,7 +170,7 @@ func (s *shortened) walk(m protoreflect.Message) {
 	}
 }
 
-// whole is a list with what was cut from it.
+// whole returns a list with its removed items restored.
 func (s *shortened) whole(items []*pg.Node) []*pg.Node {
 	var out []*pg.Node
 	for i, n := range items {
@@ -197,7 +198,7 @@ func (s *shortened) whole(items []*pg.Node) []*pg.Node {
 	return out
 }
 
-// offset is where a literal begins, -1 for anything else.
+// offset returns the location of a literal, or -1 for any other node.
 func offset(n *pg.Node) int32 {
 	switch n := n.Node.(type) {
 	case *pg.Node_AConst:
@@ -259,7 +260,7 @@ func next[T any](free *[]T) *T {
 	return x
 }
 
-// row reads literals within brackets, and tells what is behind them; nil if there is anything else.
+// row parses a bracketed list of literals, and returns the offset after it. It returns nil if the list has anything else.
 func (l *literals) row(sql string, open int) (items []*pg.Node, end int) {
 	shut := byte(')')
 	if sql[open] == '[' {
@@ -298,7 +299,7 @@ func (l *literals) listOf(items []*pg.Node) *pg.Node {
 	return &x.node
 }
 
-// literal reads what the grammar makes one node of without looking at anything around: a number, a string, a parameter, NULL,
+// literal parses a token that the grammar turns into one node regardless of context: a number, a string, a parameter, NULL,
 // TRUE, FALSE or DEFAULT.
 func (l *literals) literal(sql string, at int) (n *pg.Node, end int) {
 	if at == len(sql) {

@@ -39,7 +39,7 @@ func misplaced(sql string, n *pg.Node) error {
 	return nil
 }
 
-// arguments are what options are given, and SET among them.
+// arguments returns the arguments of options, including those of SET.
 func arguments(options []*pg.Node) []*pg.Node {
 	var list []*pg.Node
 	for _, o := range options {

@@ -1,17 +1,15 @@
 // Package parser turns SQL text into PostgreSQL's own parse tree.
 //
-// The grammar is libpg_query's, that is PostgreSQL 17's; its tree (package
-// pg_query) is the syntax tree of this program. The library is made for tools, not
-// for servers, so this package alone calls it, and makes up for what it lacks:
+// It uses libpg_query, which has the grammar of PostgreSQL 17; the tree's types are in package pg_query. The library is
+// designed for tools rather than servers, so only this package calls it, and works around its limits:
 //
-//	P1  It has no stack guard: deep nesting would overflow the C stack, which Go
-//	    cannot survive. Deep texts get a large stack, and deeper ones 54001 (stack.go, parse.c).
-//	P2  A tree has at most maxDepth levels, whatever its shape, so that functions
-//	    which call themselves for each level may do so.
-//	P3  Its errors carry no SQLSTATE; errors.go finds it.
-//	P4  Words that became keywords after PostgreSQL 15 are names except in ParseAt (words.c).
-//	P5  It ends a string at a comment between its pieces (skip.go), and its Go side cannot turn standard_conforming_strings off
-//	    (backslash.go). Such texts are respelled.
+//	P1  It has no stack guard, and a C stack overflow would crash the process. Deeply nested texts are parsed on a
+//	    large stack, and even deeper ones fail with 54001 (stack.go, parse.c).
+//	P2  A tree has at most maxDepth levels, so recursive functions can walk it safely.
+//	P3  Its errors have no SQLSTATE; errors.go derives it.
+//	P4  Words that became keywords after PostgreSQL 15 are identifiers, except in ParseAt (words.c).
+//	P5  It ends a string literal at a comment between its parts (skip.go), and its Go API cannot turn off
+//	    standard_conforming_strings (backslash.go). Such texts are rewritten before parsing.
 package parser
 
 import (
@@ -29,14 +27,14 @@ import (
 // Statement is one statement of a text.
 type Statement struct {
 	Node  *pg.Node
-	Text  string // the statement alone, without the semicolon and blanks around
+	Text  string // without the semicolon and surrounding white space
 	Start int    // byte offset of Text in the whole text
 }
 
 // maxDepth bounds the tree, in messages within messages: a level of an expression takes two or three.
 const maxDepth = 30_000
 
-// TreeBytes is about what a byte of a long text takes as a tree, on the way there included.
+// TreeBytes is the approximate peak memory for parsing each byte of a long text.
 const TreeBytes = 32
 
 // TreeSize estimates the memory that parsing a text takes. A long literal or comment is one node, which is only copied.
@@ -54,7 +52,7 @@ func TreeSize(sql string) int {
 	return size
 }
 
-// Slow is the length from which a text may take a noticeable time to parse. Callers leave that work behind when they are cancelled.
+// Slow is the length from which parsing may take noticeable time. Callers abandon that work if they are cancelled.
 const Slow = 64 << 10
 
 // Parse parses a text of any number of statements.
@@ -101,7 +99,7 @@ func treeOf(sql, mark string) (*pg.ParseResult, error) {
 	return tree, nil
 }
 
-// treeOf17 is what the grammar makes of a text.
+// treeOf17 parses a text with the unmodified grammar of PostgreSQL 17.
 func treeOf17(sql, mark string) (*pg.ParseResult, error) {
 	if err := reserveNodes(sql); err != nil {
 		return nil, err
@@ -120,7 +118,7 @@ func treeOf17(sql, mark string) (*pg.ParseResult, error) {
 	}
 	tree := &pg.ParseResult{}
 	if err := (proto.UnmarshalOptions{RecursionLimit: maxDepth}).Unmarshal(encoded, tree); err != nil {
-		return nil, pgerr.TooDeep() // nothing else can be wrong with what the library has just written
+		return nil, pgerr.TooDeep() // the library's own output can be invalid only by its depth
 	}
 	return tree, nil
 }
@@ -151,11 +149,11 @@ func Position(sql string, offset int) int {
 	return utf8.RuneCountInString(sql[:offset]) + 1
 }
 
-// Positions is Position for who asks often. It counts from the offset that was asked for last, so that a walk through a long text
-// takes no longer than the text is.
+// Positions is a faster Position for repeated calls. It counts from the previous offset, so a pass through a long text takes
+// linear time.
 type Positions struct {
 	sql            string
-	offset, before int // so many characters are before the offset
+	offset, before int // before is the number of characters before offset
 }
 
 // Of is Position.

@@ -2,8 +2,8 @@ package parser
 
 import pg "github.com/pganalyze/pg_query_go/v6"
 
-// IsQuery tells a statement that gives rows by a plan: SELECT without INTO, VALUES, INSERT,
-// UPDATE, DELETE.
+// IsQuery reports whether a statement is planned and run by the executor: SELECT without INTO, VALUES, or a data-modifying
+// statement.
 func IsQuery(n *pg.Node) bool {
 	switch q := n.Node.(type) {
 	case *pg.Node_SelectStmt:

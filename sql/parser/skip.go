@@ -28,8 +28,8 @@ func isWord(text, word string) bool {
 	return true
 }
 
-// joined has empty lines in place of the comments between the pieces of a string. The library's scanner ends the string at such a
-// comment, where PostgreSQL's goes on.
+// joined blanks out the comments between the parts of a continued string literal. The library's scanner ends the string at such
+// a comment, whereas PostgreSQL's continues it.
 func joined(sql string) string {
 	text := []byte(sql)
 	for i := 0; i < len(sql); i = sqlscan.End(sql, i) {

@@ -31,8 +31,8 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// The library's functions call themselves for each level of a tree, and a level takes up to levelBytes of the C stack. A text of
-// more levels than shallow is parsed on a thread whose stack has room for maxLevels.
+// The library recurses for each level of a tree, and a level takes up to levelBytes of the C stack. A text with more than
+// shallow levels is parsed on a thread whose stack has room for maxLevels.
 const (
 	levelBytes = 2048
 	shallow    = 500
@@ -43,8 +43,8 @@ const (
 // parse.c cannot watch them. But their frames are small, and a level needs at least two bytes other than spaces.
 const unguardedBytes = 128
 
-// encodedTree parses a text, on a stack that is large enough for it. The count of its levels refuses what is plainly too deep,
-// and says which stack to try first. It may be too low, so parse.c watches the stack too.
+// encodedTree parses a text on a large enough stack. An estimate of its depth rejects what is clearly too deep, and selects the
+// first stack to try. The estimate may be too low, so parse.c also monitors the stack.
 func encodedTree(sql string) ([]byte, error) {
 	n := levels(sql)
 	if n > maxLevels {

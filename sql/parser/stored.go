@@ -13,18 +13,18 @@ import (
 // The database stores SQL as text: defaults, checks, views, policies, bodies of functions. Statements that use them bind
 // that text each time, over and over, so that its tree is kept.
 
-// mostStored bounds the texts whose trees are kept, in bytes of text; a tree takes some thirty times as much.
+// mostStored limits the cache of stored texts' trees, in bytes of text. A tree is about thirty times as large.
 const mostStored = 512 << 10
 
-// trees are those that were used lately, in two generations: when the young ones are too many, they become the old ones,
-// and the old ones that nobody has asked for since go.
+// trees caches recently used trees in two generations. When the young generation is full it becomes the old one, and old
+// entries that were not used since are dropped.
 var trees struct {
 	sync.RWMutex
 	young, old map[string][]Statement
 	size       int // of the young texts
 }
 
-// Stored parses a text that is stored. Others have the same tree: nobody may change it.
+// Stored parses a stored text. The tree is cached and shared, so it must not be changed.
 func Stored(text string) ([]Statement, error) {
 	trees.RLock()
 	list, ok := trees.young[text]
@@ -51,7 +51,7 @@ func Stored(text string) ([]Statement, error) {
 	return list, nil
 }
 
-// unchanged checks that nobody has written into a kept tree.
+// unchanged asserts that a cached tree has not been modified.
 func unchanged(text string, list []Statement) {
 	fresh, err := Parse(text)
 	invariant.Check(err == nil && len(fresh) == len(list), "a stored text parses in two ways")

@@ -8,11 +8,10 @@ import (
 	"datapunk/internal/sqlscan"
 )
 
-// MaxName is how many bytes of a name count.
+// MaxName is the maximum length of an identifier in bytes.
 const MaxName = 63
 
-// Truncated gives the notices that belong to a text whose names are longer than they may be: one for each mention. The grammar
-// cuts them without a word.
+// Truncated returns a notice for each identifier in a text that is too long. The grammar truncates them silently.
 func Truncated(sql string) []*pgerr.Error {
 	if len(sql) <= MaxName {
 		return nil

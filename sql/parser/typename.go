@@ -9,7 +9,7 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// ParseTypeName parses a type's name (regtype, to_regtype). Places, in errors too, are those in the text.
+// ParseTypeName parses a type name, for regtype and to_regtype. Locations, including those in errors, refer to text.
 func ParseTypeName(text string) (*pg.TypeName, error) {
 	const before, blanks = "CREATE DOMAIN d AS ", " \t\n\r\f\v"
 	none := func() *pgerr.Error {
