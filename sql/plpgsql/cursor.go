@@ -176,7 +176,7 @@ func (p *parse) direction(s *Fetch) error {
 	return err
 }
 
-// levels are those of RAISE.
+// levels lists the levels of RAISE.
 var levels = []string{"exception", "warning", "notice", "info", "log", "debug"}
 
 // raise reads RAISE in all its forms.

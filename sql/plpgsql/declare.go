@@ -11,7 +11,7 @@ import (
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// declarations reads what stands between DECLARE and BEGIN.
+// declarations parses the declarations between DECLARE and BEGIN.
 func (p *parse) declarations() error {
 	for {
 		t, err := p.next()
@@ -225,7 +225,7 @@ func (p *parse) cursor(name string, line Line) error {
 	return nil
 }
 
-// datatype reads a type, up to what may follow one.
+// datatype parses a type name, up to a token that may follow one.
 func (p *parse) datatype() (*types.Type, int32, types.OID, error) {
 	none := func(err error) (*types.Type, int32, types.OID, error) { return nil, 0, 0, err }
 	first, err := p.next()
@@ -329,7 +329,7 @@ func (p *parse) typeOf(parts []string) (*types.Type, int32, types.OID, error) {
 	return p.catalog.ColumnType(parts)
 }
 
-// typeNamed finds a type as it is written.
+// typeNamed resolves a type name.
 func (p *parse) typeNamed(name string, place int) (*types.Type, int32, types.OID, error) {
 	wrong := func(err error) (*types.Type, int32, types.OID, error) {
 		e := pgerr.Of(err)

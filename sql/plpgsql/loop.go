@@ -49,7 +49,7 @@ func (p *parse) loopBody(label string) ([]Stmt, error) {
 	return body, p.expect(";")
 }
 
-// loopVariable reads what stands behind FOR: known variables, or else a name.
+// loopVariable parses the target after FOR: declared variables, or else a new name.
 func (p *parse) loopVariable() (name token, n int, err error) {
 	if name, err = p.next(); err != nil {
 		return name, 0, err

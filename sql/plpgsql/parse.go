@@ -25,7 +25,7 @@ type Catalog interface {
 	RowType(parts []string) (*types.Type, error)
 }
 
-// Signature is what the text of a function does not say of it.
+// Signature has the properties of a function that are not in its body.
 type Signature struct {
 	Name      string
 	Args      []Parameter
@@ -33,9 +33,10 @@ type Signature struct {
 	Set       bool
 	Procedure bool
 	Trigger   bool
-	// Polymorphic: the call decides what is returned, whose type $0 has.
+	// Polymorphic is set if the call determines the return type, which $0 then has.
 	Polymorphic bool
-	// Collation is that of the call, and so of all variables that have one and name none; 0 if they have their types'.
+	// Collation is the call's collation, which collatable variables without a COLLATE clause take. If it is 0, they have their
+	// types' collations.
 	Collation types.OID
 	// Check looks at the syntax of all SQL too, as CREATE FUNCTION does.
 	Check bool
@@ -43,7 +44,7 @@ type Signature struct {
 	Shadows func(*pgerr.Error) error
 	// Notice, if not nil, gets the notices of the syntax check.
 	Notice func(*pgerr.Error)
-	// Conflict and Strict are those of a function that does not say.
+	// Conflict and Strict are the defaults for a function that does not set these options.
 	Conflict Conflict
 	Strict   bool
 }
@@ -62,7 +63,7 @@ type parse struct {
 	f       *Function
 	scope   *Scope
 	nesting int    // lists of statements that are open
-	bare    string // the last piece of SQL, without comments behind it
+	bare    string // the last SQL fragment, without trailing comments
 
 	declaredNames int
 }
@@ -158,7 +159,7 @@ func (p *parse) variable(name string, line Line, t *types.Type, mod int32) int {
 	return p.add(d)
 }
 
-// under is the collation of a variable whose type has one of its own.
+// under returns the collation of a variable whose type has the collation own.
 func (p *parse) under(own types.OID) types.OID {
 	if own == 0 || p.Collation == 0 {
 		return own
@@ -208,7 +209,7 @@ func (p *parse) parameters() error {
 	return nil
 }
 
-// trigger declares what a trigger function knows.
+// trigger declares the special variables of a trigger function.
 func (p *parse) trigger() {
 	t := &TriggerData{New: p.variable("new", 0, types.Record, -1), Old: p.variable("old", 0, types.Record, -1)}
 	name, label := types.Name, types.Text
@@ -328,7 +329,7 @@ func (p *parse) label() (string, error) {
 	return name, p.expect(">>")
 }
 
-// endLabel reads the label that may stand behind END.
+// endLabel parses the optional label after END.
 func (p *parse) endLabel(label string) error {
 	t, err := p.next()
 	if err != nil || t.kind != word || t.reserved() {
@@ -449,7 +450,7 @@ func Condition(name string) ([]pgerr.Code, error) {
 	return nil, pgerr.Newf(pgerr.UndefinedObject, "unrecognized exception condition \"%s\"", name)
 }
 
-// checked looks at the syntax of SQL if that is wanted, and says where in the source it is wrong.
+// checked checks the syntax of embedded SQL if validation is on, and positions any error in the function's source.
 func (p *parse) checked(e *Expr, start int) (*Expr, error) {
 	if !p.Check {
 		return e, nil

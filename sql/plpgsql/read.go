@@ -7,8 +7,9 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// sql reads SQL up to one of some tokens outside of parentheses; ended is the one that ended it. So does the end of the text,
-// which is the next token's fault, unless there are as many tokens as PostgreSQL can look for.
+// sql reads embedded SQL up to one of the given tokens outside parentheses, and returns that token as ended. The end of the
+// text also ends it, and is reported as an error at the next token, unless there are as many terminators as PostgreSQL can look
+// for.
 func (p *parse) sql(mode Mode, until ...string) (e *Expr, ended token, start int, err error) {
 	const most = 3
 	depth, start := 0, -1
@@ -71,7 +72,7 @@ func upper(s string) string {
 	return strings.ReplaceAll(strings.ToUpper(s), " OR ", " or ")
 }
 
-// expression reads an expression up to a token, which it goes past.
+// expression reads an expression up to a terminator, which it consumes.
 func (p *parse) expression(until ...string) (*Expr, error) {
 	e, _, err := p.expressionTo(until...)
 	return e, err
@@ -124,7 +125,7 @@ func (p *parse) target(t token) int {
 	return p.fieldOf(n, parts[used:])
 }
 
-// fieldOf is a field of a record as a target of its own, or the variable itself.
+// fieldOf returns a datum for a record's field as an assignment target, or the variable itself if no field is named.
 func (p *parse) fieldOf(n int, rest []string) int {
 	if len(rest) == 0 {
 		return n
@@ -161,7 +162,7 @@ func (p *parse) unknown(t token) error {
 	return p.at(pgerr.Newf(pgerr.SyntaxError, "\"%s\" is not a known variable", strings.Join(t.parts, ".")), t.start)
 }
 
-// targets reads what rows are put into: a record, or one or more scalars.
+// targets parses the targets of INTO: a record, or one or more scalars.
 func (p *parse) targets() (int, error) {
 	t, err := p.next()
 	if err != nil {
@@ -233,8 +234,7 @@ func (p *parse) into() (n int, strict bool, err error) {
 	return n, strict, err
 }
 
-// statement reads a statement of SQL whose first word was read, without its INTO, in whose place
-// there are blanks.
+// statement reads a SQL statement whose first word was read. It replaces any INTO clause by blanks.
 func (p *parse) statement(first token) (Stmt, error) {
 	s := &SQL{Line: p.line(first.start), Into: -1}
 	start, from, to, depth, blocks := first.start, -1, -1, 0, 0

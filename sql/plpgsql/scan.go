@@ -31,12 +31,12 @@ const (
 	sign
 )
 
-// is tells an unquoted word.
+// is reports whether t is the given unquoted word.
 func (t *token) is(name string) bool {
 	return t.kind == word && !t.quote && len(t.parts) == 1 && t.text == name
 }
 
-// sign tells a sign.
+// sign reports whether t is the given symbol.
 func (t *token) sign(s string) bool { return t.kind == sign && t.text == s }
 
 // reserved are the words that cannot name a variable.
@@ -53,7 +53,7 @@ type scanner struct {
 	source string
 	pos    int
 	last   token // read last
-	// latest is the line that was asked for last, for errors without a place.
+	// latest is the last line number that was computed, for errors without a position.
 	latest int
 	// newlines is the number of them before the offset counted.
 	newlines, counted int
@@ -197,7 +197,7 @@ func stringValue(constant string, quote int) string {
 	return value.String()
 }
 
-// line is the line of a place.
+// line returns the line number of an offset.
 func (s *scanner) line(at int) Line {
 	if at >= s.counted {
 		s.newlines += strings.Count(s.source[s.counted:at], "\n")
@@ -217,7 +217,7 @@ func (s *scanner) unexpected(message string) error {
 	return s.at(e, s.last.start)
 }
 
-// at places an error in the source.
+// at sets an error's position in the source.
 func (s *scanner) at(e *pgerr.Error, place int) error {
 	e.InternalPosition, e.InternalQuery = parser.Position(s.source, place), s.source
 	return e

@@ -1,7 +1,7 @@
 package plpgsql
 
-// Scope is one name that can be seen, and those before it. A label ends a level: what is declared
-// in the block of a label can be qualified by it.
+// Scope is a visible name, linked to those declared before it. A label ends a level, and may qualify the names declared in its
+// block.
 type Scope struct {
 	outer *Scope
 	name  string
@@ -18,8 +18,8 @@ const (
 	otherLabel
 )
 
-// Find finds what a name with up to three parts is: the variable, and how many parts name it
-// (the rest names a field); -1 if there is none. local looks in the innermost level alone.
+// Find resolves a name of up to three parts. It returns the variable, or -1, and the number of parts that name it; the rest
+// name a field. If local is set, it searches only the innermost level.
 func (s *Scope) Find(parts []string, local bool) (datum, used int) {
 	for s != nil {
 		first := s

@@ -170,7 +170,7 @@ func (p *parse) keyword(t token, line Line, after token) (Stmt, error) {
 	return p.statement(t)
 }
 
-// assign reads an assignment, whose whole text is the expression's.
+// assign parses an assignment, whose whole text becomes the expression.
 func (p *parse) assign(t token) (Stmt, error) {
 	s := &Assign{Line: p.line(t.start), Target: p.target(t)}
 	if s.Target < 0 {
@@ -246,7 +246,7 @@ func (p *parse) conditional(line Line) (Stmt, error) {
 	}
 }
 
-// choice reads CASE. What is tested is kept in a variable, which the conditions mention.
+// choice parses CASE. The tested value is stored in a variable, which the conditions reference.
 func (p *parse) choice(line Line) (Stmt, error) {
 	s := &Case{Line: line, Value: -1}
 	t, err := p.next()
@@ -456,7 +456,7 @@ func (p *parse) execute(line Line) (Stmt, error) {
 	}
 }
 
-// items are those of GET DIAGNOSTICS, and whether STACKED alone has them.
+// items lists the items of GET DIAGNOSTICS, and whether they require STACKED.
 var items = map[string]bool{"row_count": false, "pg_context": false, "pg_routine_oid": false,
 	"pg_exception_detail": true, "pg_exception_hint": true, "pg_exception_context": true,
 	"returned_sqlstate": true, "message_text": true, "column_name": true, "constraint_name": true, "pg_datatype_name": true, "table_name": true, "schema_name": true}

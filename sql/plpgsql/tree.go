@@ -1,12 +1,12 @@
-// Package plpgsql is the language PL/pgSQL (manual, chapter 43): it turns the text of a function
-// into a tree of statements. Names are resolved as PostgreSQL does it, when the text is read;
-// SQL within it is kept as text with the names that it can see, and is bound when it runs.
+// Package plpgsql parses the body of a PL/pgSQL function into a tree of statements (PostgreSQL manual, chapter 43). As in
+// PostgreSQL, variable names are resolved during parsing. Embedded SQL is kept as text, with the variables in its scope, and is
+// bound when it runs.
 //
-// The parser is this package's own: the one of libpg_query gives no names that SQL sees, no
-// positions within the text, and no types but PostgreSQL's own.
+// The package has its own parser, because libpg_query's does not report the variables that SQL can see or positions in the
+// text, and knows only built-in types.
 //
-// Invariant: a Function is not changed after Parse has given it, but that its SQL is parsed when it
-// is first needed; one session uses it.
+// Invariant: a Function does not change after Parse returns it, except that its SQL is parsed on first use. It belongs to one
+// session.
 package plpgsql
 
 import (
@@ -24,19 +24,19 @@ type Function struct {
 	Body   *Block
 	Found  int   // the variable FOUND
 	Args   []int // the variables of the input parameters
-	Params int   // the first variables are those of all parameters
+	Params int   // the number of leading variables that are parameters
 	// Result is the variable that OUT parameters make the result, -1 if there are none; a row
 	// if there are several.
 	Result int
 	// New, Old and the others are the variables of a trigger function.
 	Trigger *TriggerData
-	// Event and Tag are those of an event trigger's.
+	// Event and Tag are the variables TG_EVENT and TG_TAG of an event trigger.
 	Event, Tag int
-	// Conflict says what a name is that could be a variable or a column.
+	// Conflict says how to resolve a name that is both a variable and a column.
 	Conflict Conflict
-	// Strict: errors of INTO STRICT show the parameters.
+	// Strict makes the errors of INTO STRICT show the parameters.
 	Strict bool
-	// Exprs is how many expressions there are; each has a number below.
+	// Exprs is the number of expressions, which are numbered from 0.
 	Exprs int
 }
 
@@ -57,13 +57,13 @@ const (
 	UseColumn
 )
 
-// Kind is what a Datum is.
+// Kind is the kind of a Datum.
 type Kind uint8
 
 // The kinds of variable.
 const (
 	Scalar Kind = iota // of any type but a composite one
-	Record             // a row, of a type of its own or of any
+	Record             // a row of a declared type, or of any type
 	Row                // a list of others, as targets
 	Field              // of a record
 )
@@ -84,7 +84,7 @@ type Datum struct {
 	Parts     []int    // of a Row
 	Names     []string // of a Row's parts
 	Record    int      // of a Field
-	Moves     bool     // its values have types of their own: what CASE tests
+	Moves     bool     // it takes the type of each value, as the operand of CASE does
 }
 
 // Cursor is the query of a bound cursor.
@@ -95,13 +95,13 @@ type Cursor struct {
 	Scroll byte
 }
 
-// Mode is what the text of an Expr is.
+// Mode says how the text of an Expr is parsed.
 type Mode uint8
 
 // The modes.
 const (
 	Statement  Mode = iota
-	Expression      // what follows SELECT
+	Expression      // a select list and the clauses after it
 	Assignment      // target := Expression
 )
 
@@ -111,8 +111,7 @@ type Expr struct {
 	Text   string
 	Mode   Mode
 	Scope  *Scope // the names that it sees
-	// Target is the variable of an assignment, -1 otherwise; Path are the field names and
-	// subscripts behind it, parsed.
+	// Target is the variable of an assignment, and otherwise -1. Path has the parsed field names and subscripts that follow it.
 	Target int
 	value  int // of an assignment: offset of the expression in Text
 
@@ -125,7 +124,7 @@ type Expr struct {
 // prefix makes a statement of an expression.
 const prefix = "SELECT "
 
-// Parse gives the statement that an Expr is, whose places are those in SQL's text. Path is an
+// Parse returns the statement that an Expr is, whose places are those in SQL's text. Path is an
 // assignment's target: names, then subscripts and fields.
 func (e *Expr) Parse() (node *pg.Node, path []*pg.Node, err error) {
 	if !e.parsed {
@@ -135,7 +134,7 @@ func (e *Expr) Parse() (node *pg.Node, path []*pg.Node, err error) {
 	return e.node, e.path, e.err
 }
 
-// SQL is the text that the tree's places are in.
+// SQL returns the text to which the parse tree's locations refer.
 func (e *Expr) SQL() string {
 	if e.Mode == Statement {
 		return e.Text
@@ -143,7 +142,7 @@ func (e *Expr) SQL() string {
 	return prefix + e.Text[e.value:]
 }
 
-// Place is where a position of SQL is in Text, both in characters from 1.
+// Place maps a position in SQL to one in Text. Both count characters from 1.
 func (e *Expr) Place(position int) int {
 	if e.Mode == Statement || position == 0 {
 		return position
@@ -192,7 +191,7 @@ func (e *Expr) operator() int {
 type Stmt interface {
 	// At is the line that it begins in, from 1.
 	At() int
-	// Word is what errors call the statement.
+	// Word returns the statement's name in error messages.
 	Word() string
 }
 
@@ -207,7 +206,7 @@ type (
 	Block struct {
 		Line
 		Label    string
-		Declared []int // variables to be made anew
+		Declared []int // variables to be made again
 		Body     []Stmt
 		Handlers []Handler
 		State    int // the variables SQLSTATE and SQLERRM of the handlers
@@ -407,34 +406,34 @@ type (
 	}
 )
 
-// Arm is a condition and what is done if it is true.
+// Arm is a condition, with the statements that run if it is true.
 type Arm struct {
 	Line
 	Cond *Expr
 	Body []Stmt
 }
 
-// Handler is WHEN of an exception block.
+// Handler is a WHEN clause of an exception block.
 type Handler struct {
 	Line
-	Codes  []pgerr.Code // ones that end in 000 stand for their class
+	Codes  []pgerr.Code // a code that ends in 000 matches its whole class
 	Others bool
 	Body   []Stmt
 }
 
-// Option is one of RAISE … USING.
+// Option is an option of RAISE … USING.
 type Option struct {
 	Name string
 	Expr *Expr
 }
 
-// Item is one of GET DIAGNOSTICS.
+// Item is an item of GET DIAGNOSTICS.
 type Item struct {
 	Name   string
 	Target int
 }
 
-// Word is what errors call it.
+// Word implements Stmt.
 func (*Block) Word() string      { return "statement block" }
 func (*Assign) Word() string     { return "assignment" }
 func (*If) Word() string         { return "IF" }
@@ -452,32 +451,32 @@ func (*Execute) Word() string    { return "EXECUTE" }
 func (*Open) Word() string       { return "OPEN" }
 func (*Close) Word() string      { return "CLOSE" }
 
-// Word is what errors call it.
+// Word implements Stmt.
 func (l *Loop) Word() string { return either(l.While != nil, "WHILE", "LOOP") }
 
-// Word is what errors call it.
+// Word implements Stmt.
 func (f *ForQuery) Word() string {
 	return either(f.Dynamic, "FOR over EXECUTE statement", "FOR over SELECT rows")
 }
 
-// Word is what errors call it.
+// Word implements Stmt.
 func (e *Exit) Word() string { return either(e.Continue, "CONTINUE", "EXIT") }
 
-// Word is what errors call it.
+// Word implements Stmt.
 func (r *ReturnQuery) Word() string { return "RETURN QUERY" }
 
-// Word is what errors call it.
+// Word implements Stmt.
 func (c *Call) Word() string { return either(c.Do, "DO", "CALL") }
 
-// Word is what errors call it.
+// Word implements Stmt.
 func (d *Diagnostics) Word() string {
 	return either(d.Stacked, "GET STACKED DIAGNOSTICS", "GET DIAGNOSTICS")
 }
 
-// Word is what errors call it.
+// Word implements Stmt.
 func (f *Fetch) Word() string { return either(f.Move, "MOVE", "FETCH") }
 
-// Word is what errors call it.
+// Word implements Stmt.
 func (e *End) Word() string { return either(e.Rollback, "ROLLBACK", "COMMIT") }
 
 func either(first bool, a, b string) string {
