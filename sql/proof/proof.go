@@ -1,8 +1,7 @@
-// Package proof tells whether conditions imply others, as partial indexes ask: rows for which x > 7 are among
-// those for which x > 5.
+// Package proof tests predicate implication, as partial indexes need: for example, x > 7 implies x > 5.
 //
-// It knows AND, OR, IS NOT NULL and comparisons of an expression with constants. What it does not know is not
-// implied.
+// It understands AND, OR, IS NOT NULL and comparisons of an expression with constants. It is conservative: what it cannot prove
+// counts as not implied.
 package proof
 
 import (
@@ -20,7 +19,7 @@ import (
 // Operators finds an operator by its number.
 type Operators func(types.OID) *function.Operator
 
-// Implies tells whether want is true wherever all of the conditions are.
+// Implies reports whether want is true wherever all of the conditions are.
 func Implies(operators Operators, have []expr.Expr, want expr.Expr) bool {
 	switch w := want.(type) {
 	case *expr.And:
@@ -59,7 +58,7 @@ func implies(operators Operators, have, want expr.Expr) bool {
 	return len(known.any) > 0
 }
 
-// rejects tells a strict comparison that has an expression for an operand: it is not true for null.
+// rejects reports whether have is a strict comparison with e as an operand, which cannot be true if e is null.
 func rejects(have, e expr.Expr) bool {
 	switch h := have.(type) {
 	case *expr.AnyAll:
@@ -70,7 +69,7 @@ func rejects(have, e expr.Expr) bool {
 	return nullWith(have, e)
 }
 
-// nullWith tells an expression that is null wherever another is.
+// nullWith reports whether an expression is null whenever another is.
 func nullWith(of, e expr.Expr) bool {
 	if expr.Equal(of, e) {
 		return true
@@ -164,7 +163,7 @@ func strategy(operators Operators, operator types.OID) (int, types.OID) {
 	return 0, 0
 }
 
-// within tells whether all that meets one bound meets another.
+// within reports whether all that meets one bound meets another.
 func (b bound) within(a bound, collation types.OID) bool {
 	if b.value.Type.Root() != a.value.Type.Root() {
 		return false
