@@ -15,11 +15,12 @@ import (
 	"datapunk/types/vector"
 )
 
-// Excluded tells that no row which CHECK constraints admit meets conditions, by what both say of single columns.
+// Excluded implements constraint exclusion. It reports whether no row that CHECK constraints admit can satisfy the conditions,
+// by comparing what both say about single columns.
 //
-// A constraint admits a row for which it is null, too. What says something of a column is null where the column is, and nowhere
-// else, if no null is written in it. What goes by settings, as dates beside times with a zone do, may have been another
-// constraint when the rows came.
+// A constraint also admits a row for which it is null. A condition on one column that contains no null constant is null exactly
+// where the column is. A constraint that depends on settings, such as a comparison of a date with a timestamptz, may have meant
+// something else when the rows were written.
 func Excluded(c catalog.Snapshot, env *function.Env, columns []*expr.Column, conds, checks []expr.Expr, values Values) bool {
 	x := contrary{look: look{search: &search{Filter: &Filter{Own: map[expr.ColumnID]bool{}}, catalog: c, env: env, values: values}}}
 	mentioned := map[expr.ColumnID]bool{}
@@ -73,13 +74,13 @@ func Admitting(c catalog.Snapshot, env *function.Env, table *desc.Relation, keys
 	return partition.Of(c, table).Possible(columns)
 }
 
-// contrary compares constraints with what conditions want of each column.
+// contrary compares constraints with the values that the conditions allow for each column.
 type contrary struct {
 	look
 	wanted []held
 }
 
-// refuted tells that some constraints are never all met, or null, where the conditions are true.
+// refuted reports whether some constraint must be false wherever the conditions are true.
 func (x *contrary) refuted(checks []expr.Expr) bool {
 	for _, w := range x.wanted {
 		for _, check := range checks {
@@ -104,7 +105,7 @@ func (x *contrary) admitted(check expr.Expr, k key) partition.Spans {
 	return x.one(check, k).Or(partition.Null())
 }
 
-// hasNull tells whether an expression has a null written in it, by itself or in an array.
+// hasNull reports whether an expression has a null written in it, by itself or in an array.
 func hasNull(e expr.Expr) (found bool) {
 	expr.Walk(e, func(e expr.Expr) bool {
 		k, ok := e.(*expr.Const)

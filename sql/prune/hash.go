@@ -13,7 +13,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Foreign tells that a function of a user's own hashes a key. It can run when the statement does, not before.
+// Foreign reports whether a user-defined function hashes a key. That can run only at execution time.
 func (f *Filter) Foreign(c catalog.Snapshot) bool {
 	for oid := range f.Keys {
 		t := c.Relation(oid).Partition
@@ -24,8 +24,8 @@ func (f *Filter) Foreign(c catalog.Snapshot) bool {
 	return false
 }
 
-// hash is that of a key of a table that is partitioned by HASH; nulls do not count. It is
-// not known while a statement is planned if the function is Foreign.
+// hash returns the hash of a hash-partitioned table's key, ignoring nulls. It is unknown at plan time if the function is
+// Foreign.
 func (s *search) hash(t *desc.Relation, values []*vector.Vector) (h uint64, known bool, err error) {
 	total := uint64(0)
 	for i, v := range values {

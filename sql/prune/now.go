@@ -8,8 +8,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// Now computes what constants, parameters and the time of a statement say before it runs. ok is false for what depends on
-// rows, and for functions that may do more than compute: volatile ones and those of users.
+// Now evaluates an expression of constants, parameters and the statement's time before execution. ok is false if it depends on
+// rows, or calls a volatile or user-defined function, which may have effects.
 func Now(e expr.Expr, env *eval.Env) (v *vector.Vector, ok bool) {
 	if k, is := e.(*expr.Const); is {
 		return k.Value, true
@@ -35,5 +35,5 @@ func Now(e expr.Expr, env *eval.Env) (v *vector.Vector, ok bool) {
 		return nil, false
 	}
 	v, err = x.Value()
-	return v, err == nil // what fails does so again when it runs, if it comes to that
+	return v, err == nil // an error recurs at execution, if that reaches the expression
 }

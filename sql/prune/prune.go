@@ -1,10 +1,11 @@
-// Package prune tells which partitions of a table conditions leave: when a statement is planned by what constants say, and
-// when it runs by what parameters, outer rows and now() say.
+// Package prune implements partition pruning. It prunes by constants at plan time, and by parameters, outer rows and stable
+// functions such as now() at run time.
 //
-// What a condition says of one column of a partition key is a set of values (partition.Spans). AND and OR of conditions are
-// those of the sets, so that nothing has to be taken apart first.
+// A condition on one column of the partition key becomes a set of values (partition.Spans). AND intersects the sets and OR
+// unites them, so conditions need no normal form.
 //
-// Invariant: a partition is left out only if none of its rows meets the conditions. What is not understood leaves all.
+// Invariant: a partition is pruned only if none of its rows can satisfy the conditions. An unsupported condition prunes
+// nothing.
 package prune
 
 import (
@@ -26,15 +27,16 @@ import (
 type Filter struct {
 	Top   *desc.Relation
 	Conds []expr.Expr
-	// Keys has the key of each partitioned table that was asked for, over the columns that the conditions have.
+	// Keys has the key expressions of each partitioned table visited so far, over the columns of the conditions.
 	Keys map[types.OID][]expr.Expr
-	// Key gives those that Keys has not yet. Without it there are no more: whoever knows more values asks for fewer tables.
+	// Key computes the entries that Keys lacks. It may be nil once Keys is complete, since a search with more known values
+	// visits fewer tables.
 	Key func(*desc.Relation) []expr.Expr
 	// Own are the columns of the table.
 	Own map[expr.ColumnID]bool
 }
 
-// Values computes what a column is compared with. known is false for what has no value yet.
+// Values evaluates an expression with which a column is compared. known is false if its value is not available yet.
 type Values func(expr.Expr) (v *vector.Vector, known bool, err error)
 
 // Leaves are the tables that may have rows which meet the conditions, in the order of their bounds.
@@ -50,7 +52,7 @@ func (f *Filter) Leaves(c catalog.Snapshot, env *function.Env, values Values) ([
 	return s.leaves, err
 }
 
-// Varies tells a value that there is none to look for, since it is another one each time.
+// Varies reports whether an expression may have another value at each evaluation, so that it cannot be used for pruning.
 func Varies(e expr.Expr) bool {
 	found := eval.Volatile(e)
 	expr.Walk(e, func(e expr.Expr) bool {
@@ -62,7 +64,7 @@ func Varies(e expr.Expr) bool {
 	return found
 }
 
-// search is one look at a Filter.
+// search is one evaluation of a Filter.
 type search struct {
 	*Filter
 	catalog catalog.Snapshot
@@ -71,13 +73,13 @@ type search struct {
 	leaves  []types.OID
 }
 
-// held is what a column of the keys above a partition has in it.
+// held is the set of values that an ancestor's key column can have in a partition.
 type held struct {
 	key    key
 	values partition.Spans
 }
 
-// visit goes through the partitions of a table that the conditions leave.
+// visit visits the partitions of a table that survive pruning.
 func (s *search) visit(t *desc.Relation, around []held) error {
 	if t.Partition == nil {
 		s.leaves = append(s.leaves, t.OID)
@@ -102,10 +104,10 @@ func (s *search) visit(t *desc.Relation, around []held) error {
 	return nil
 }
 
-// deepest is how deep within each other the branches of OR are looked at one by one.
+// deepest is the nesting depth up to which the branches of OR are pruned separately.
 const deepest = 4
 
-// partitions are those of one table in which all of some conditions can be met.
+// partitions returns the partitions of one table in which all the conditions can be true.
 func (s *search) partitions(t *desc.Relation, conds []expr.Expr, around []held, depth int) ([]types.OID, error) {
 	scheme := partition.Of(s.catalog, t)
 	l := &look{search: s, around: around}
@@ -132,7 +134,7 @@ func (s *search) partitions(t *desc.Relation, conds []expr.Expr, around []held, 
 	kept, err := scheme.Fitting(columns, func(values []*vector.Vector) (uint64, bool, error) { return s.hash(t, values) })
 	for _, c := range conds {
 		or, ok := c.(*expr.Or)
-		if !ok || len(keys)+len(around) == 1 || depth == deepest || err != nil { // what it says of a single column is in columns
+		if !ok || len(keys)+len(around) == 1 || depth == deepest || err != nil { // its effect on a single column is already in columns
 			continue
 		}
 		var any []types.OID
@@ -159,7 +161,7 @@ func (s *search) keys(t *desc.Relation) []key {
 	for i := range out {
 		def := &t.Partition.Keys[i]
 		out[i] = key{def: def, column: scheme.Keys[i], family: system.Family(def.OpClass)}
-		if t.Partition.Strategy == 'h' { // only what is equal counts
+		if t.Partition.Strategy == 'h' { // only equality can prune
 			out[i].family = system.Ordered(scheme.Keys[i].Type)
 		}
 		if i < len(list) {
@@ -169,7 +171,7 @@ func (s *search) keys(t *desc.Relation) []key {
 	return out
 }
 
-// held is what the columns of a table's key have in one of its partitions.
+// held returns the values that a table's key columns can have in one of its partitions.
 func (s *search) held(parent, child *desc.Relation) (list []held) {
 	if child.Bound == nil {
 		return nil

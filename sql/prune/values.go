@@ -22,7 +22,7 @@ type key struct {
 	family types.OID
 }
 
-// is tells whether an expression is the key, whatever its type is called.
+// is reports whether an expression is the key, whatever its type is called.
 func (k *key) is(e expr.Expr) bool {
 	for {
 		if c, ok := e.(*expr.Cast); ok && c.Method == expr.Relabel {
@@ -34,7 +34,7 @@ func (k *key) is(e expr.Expr) bool {
 	return expr.Equal(e, k.Expr)
 }
 
-// flag tells whether a condition is a boolean key, or the contrary of it.
+// flag reports whether a condition is a boolean key, or the contrary of it.
 func (k *key) flag(c expr.Expr) (is, not bool) {
 	if c.Type().Root() != types.BoolType {
 		return false, false
@@ -50,7 +50,7 @@ func (k *key) flag(c expr.Expr) (is, not bool) {
 	return ok && k.is(n.Arg), true
 }
 
-// look finds what conditions say of key columns in one table.
+// look derives from conditions the possible values of one table's key columns.
 type look struct {
 	*search
 	around []held
@@ -58,7 +58,7 @@ type look struct {
 	err    error
 }
 
-// impossible tells that conditions contradict what is known of all rows of the table.
+// impossible reports whether the conditions contradict what is known about all rows of the table.
 func (l *look) impossible(conds []expr.Expr) bool {
 	for _, h := range l.around {
 		if len(h.values.And(l.all(conds, h.key))) == 0 {
@@ -116,13 +116,13 @@ func (l *look) one(c expr.Expr, k key) partition.Spans {
 	return partition.Whole()
 }
 
-// flag is one value of a boolean key.
+// flag returns the set with one value of a boolean key.
 func flag(value bool, k key) partition.Spans {
 	v := vector.Value(types.BoolType, value)
 	return partition.Point(keycodec.Append(nil, k.column, v, 0), v)
 }
 
-// truth is what a test of a boolean key, or of its contrary, leaves.
+// truth returns the values that satisfy a boolean test of a key, or of its negation.
 func truth(n *expr.BoolTest, contrary bool, k key) partition.Spans {
 	out := partition.Null()
 	if n.Want != expr.Unknown {
@@ -147,7 +147,7 @@ const (
 	differs
 )
 
-// strategy is what a comparison with a key on its left says, 0 if the key's order does not know it.
+// strategy returns the B-tree strategy of a comparison with the key on its left, or 0 if it does not follow the key's order.
 func (l *look) strategy(n *expr.Call, k key) int {
 	o := system.OrderingOf(n.Operator)
 	if l.env != nil && l.env.Functions != nil && o.Strategy == 0 {
@@ -166,14 +166,14 @@ func (l *look) strategy(n *expr.Call, k key) int {
 	if c == 0 || c == own || collate.Bytewise(uint32(c)) && collate.Bytewise(uint32(own)) {
 		return o.Strategy
 	}
-	// In another order only equal texts have the same place, if they have the same bytes.
+	// Under another collation only equality is usable, and only if equal texts have equal bytes.
 	if o.Strategy == equal && !collate.Loose(uint32(c)) || o.Strategy == differs && !collate.Loose(uint32(c)) && !collate.Loose(uint32(own)) {
 		return o.Strategy
 	}
 	return 0
 }
 
-// comparison is what key op value, or value op key, says. Null meets none.
+// comparison returns the key values that satisfy key op value, or value op key. Null satisfies neither.
 func (l *look) comparison(n *expr.Call, k key) partition.Spans {
 	if len(n.Args) != 2 || n.Operator == 0 || n.Func.Classes != nil {
 		return partition.Whole()
@@ -197,7 +197,7 @@ func (l *look) comparison(n *expr.Call, k key) partition.Spans {
 	return l.values(s, v, k)
 }
 
-// value is what a key is compared with, nil if it is not known.
+// value returns the value with which a key is compared, or nil if it is unknown.
 func (l *look) value(e expr.Expr) *vector.Vector {
 	if l.err != nil || mentions(e, l.Own) {
 		return nil
@@ -209,7 +209,7 @@ func (l *look) value(e expr.Expr) *vector.Vector {
 	return v
 }
 
-// mentions tells whether an expression, or a subquery in it, names one of some columns.
+// mentions reports whether an expression, or a subquery in it, names one of some columns.
 func mentions(e expr.Expr, own map[expr.ColumnID]bool) bool {
 	set := map[expr.ColumnID]bool{}
 	expr.Columns(e, set)
@@ -221,7 +221,7 @@ func mentions(e expr.Expr, own map[expr.ColumnID]bool) bool {
 	return false
 }
 
-// list is what key op ANY (array) and key op ALL (array) say.
+// list returns the key values that satisfy key op ANY (array), or key op ALL (array).
 func (l *look) list(n *expr.AnyAll, k key) partition.Spans {
 	s := l.strategy(n.Call, k)
 	if s == 0 || len(n.Call.Args) != 2 || !k.is(n.Call.Args[0]) {
@@ -253,7 +253,7 @@ func (l *look) list(n *expr.AnyAll, k key) partition.Spans {
 	return out
 }
 
-// values are those that lie to one as a strategy says.
+// values returns the key values that compare with v according to a strategy.
 func (l *look) values(s int, v *vector.Vector, k key) partition.Spans {
 	if v.Null(0) {
 		return nil
@@ -293,8 +293,8 @@ func (l *look) values(s int, v *vector.Vector, k key) partition.Spans {
 	return partition.Spans{{From: low, To: to}}.And(out)
 }
 
-// edge is where the values begin that are larger than one (low), or behind which the smaller ones end: before the one
-// itself, or behind it.
+// edge returns the encoded lower (low) or upper bound for a comparison with v. The bound is just before v or, if behind is set,
+// just after it.
 func edge(v *vector.Vector, k key, zone *datetime.Zone, low, behind bool) ([]byte, fit.Where) {
 	present := partition.Present()[0]
 	v, where := fit.To(v, k.column.Type, zone, low)
