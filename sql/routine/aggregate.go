@@ -16,8 +16,8 @@ import (
 // does: a strict one not for rows with nulls, and the first value is its first state unless
 // the aggregate has one.
 
-// aggregateImpl is what an aggregate does. One that is made of the same functions as one of
-// PostgreSQL's own does what that does; else all its functions need kernels.
+// aggregateImpl returns the implementation of a user-defined aggregate. One with the same support functions as a built-in
+// aggregate uses that one's kernel. Otherwise all its functions need kernels.
 func aggregateImpl(own *function.Registry, d *desc.Function) *function.Impl {
 	a := d.Aggregate
 	if f := own.Func(a.Func); f != nil {
@@ -89,8 +89,8 @@ type states struct {
 	known      []bool           // whether they are
 }
 
-// What the state of a group is. An unset one becomes that of the first row if the transition
-// function is strict, and is null else.
+// The conditions of a group's state. An unset state takes the first row's value if the transition function is strict, and is
+// otherwise null.
 const (
 	unset = iota
 	null
@@ -181,7 +181,7 @@ func newStates(c *function.Call, a *desc.Aggregate, t *desc.Transition) (*states
 	return s, nil
 }
 
-// stateType is the type of the state, which the arguments may tell.
+// stateType returns the type of the state, which may depend on the arguments.
 func stateType(c *function.Call, oid types.OID) (*types.Type, error) {
 	t := c.Env.Names.TypeByOID(oid)
 	if !t.Polymorphic() {
@@ -203,7 +203,7 @@ func stateType(c *function.Call, oid types.OID) (*types.Type, error) {
 	return nil, pgerr.Unsupported("aggregate %s", c.Func.Signature())
 }
 
-// Grow makes room for groups.
+// Grow implements function.Aggregator.
 func (s *states) Grow(n int) {
 	for len(s.state) < n {
 		if s.state = append(s.state, unset); s.t.Phys == types.Bytes {
@@ -231,7 +231,7 @@ func (s *states) put(group int, v *vector.Vector, row int) {
 	s.values.Set(group, v, row)
 }
 
-// get gives the state of a group as a single value.
+// get returns the state of a group as a single value.
 func (s *states) get(group int) *vector.Vector {
 	s.now.Init(s.t, 1)
 	switch {
@@ -273,7 +273,7 @@ func (s *states) learn(group int, direct []*vector.Vector, row int) {
 	}
 }
 
-// Expect is told how many rows come, which nothing depends on.
+// Expect ignores the row count.
 func (s *states) Expect(int32, int64) {}
 
 // Empty notes the direct arguments of a group without rows.
@@ -310,7 +310,7 @@ func (s *states) add(group int, args []*vector.Vector, row int, step *caller) (d
 	return true, nil
 }
 
-// Merge is never asked for: there is no parallel aggregation.
+// Merge is never called, since these aggregates do not run in parallel.
 func (s *states) Merge(function.Aggregator, int, int) error {
 	return pgerr.Internal("states of users' aggregates cannot be merged")
 }
@@ -341,8 +341,7 @@ func (s *states) Result(first, n int, out *vector.Vector) error {
 // Size estimates the bytes held.
 func (s *states) Size() int { return s.held + len(s.state)*32 }
 
-// movingStates are those of a window frame that moves, for which an aggregate may have
-// functions of its own.
+// movingStates has the states for a moving window frame, for which an aggregate may have separate functions.
 type movingStates struct {
 	*states
 	inverse *caller
@@ -376,7 +375,7 @@ func (m *movingStates) Add(_ []int32, args []*vector.Vector, sel []int32) error 
 	return nil
 }
 
-// Remove takes a row out again. A null says that this cannot be done.
+// Remove calls the inverse transition function. A null result means that the row cannot be removed.
 func (m *movingStates) Remove(_ int32, args []*vector.Vector, row int32) error {
 	if m.inverse.Strict {
 		for _, a := range args {

@@ -11,7 +11,7 @@ import (
 )
 
 // kept are the functions of a database's last catalog. Each statement that changes the catalog makes another, in which
-// nearly all functions are the same: only the others are made anew.
+// nearly all functions are the same: only the others are made again.
 type kept struct {
 	descriptors []*desc.Function // by OID
 	settled     []bool           // of each, so that the descriptors that stay need not be read
@@ -62,7 +62,8 @@ func functions(own *function.Registry, c catalog.Snapshot) function.Users {
 	return now.users
 }
 
-// settled tells a function of built-in types alone: users' types may have changed while it has not.
+// settled reports whether a function uses only built-in types. A user-defined type may change while the function's descriptor
+// does not.
 func settled(d *desc.Function) bool {
 	return d.Return < desc.FirstUser && !slices.ContainsFunc(d.Args, func(a desc.Argument) bool { return a.Type >= desc.FirstUser })
 }

@@ -1,6 +1,5 @@
-// Package routine makes functions of what users wrote: catalog descriptors with a body in a
-// language. The session runs the bodies (function.Routines); functions of language internal
-// are other names for PostgreSQL's own.
+// Package routine builds function.Func values from the descriptors of user-defined functions. The session runs their bodies
+// (function.Routines). A function in LANGUAGE internal is an alias of a built-in one.
 package routine
 
 import (
@@ -62,7 +61,7 @@ func element(t *types.Type) *types.Type {
 	return t.Root().Elem
 }
 
-// Func is what a descriptor says.
+// Func builds the function.Func for a descriptor.
 func Func(own *function.Registry, d *desc.Function, c catalog.Snapshot) *function.Func {
 	f := &function.Func{OID: d.OID, Name: d.Name, Schema: d.Schema, Owner: d.Owner, Language: d.Language, Kind: function.Scalar,
 		Return: c.Type(d.Return), ReturnsSet: d.Set, Strict: d.Strict, Leakproof: d.Leakproof, Volatility: function.Volatile, Parallel: 'u',
@@ -118,7 +117,7 @@ func Func(own *function.Registry, d *desc.Function, c catalog.Snapshot) *functio
 		}
 	case d.Language == Internal:
 		if f.Impl, _ = own.Internal(d.Source); f.Impl != nil && (f.Impl.Window != nil) != (f.Kind == function.Window) {
-			f.Impl = nil // that of another kind of function
+			f.Impl = nil // it implements another kind of function
 		}
 	case d.Set:
 		f.Impl = &function.Impl{CanRaise: true, Set: func(c *function.Call, args []*vector.Vector) (function.Rows, error) {
