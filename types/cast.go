@@ -1,16 +1,16 @@
 package types
 
-// CastContext says where a cast may be applied without being written.
+// CastContext says where a cast may be applied automatically (pg_cast.castcontext).
 type CastContext byte
 
-// The contexts of pg_cast, from the freest.
+// The cast contexts, from the most permissive to the least.
 const (
 	Implicit   CastContext = 'i'
 	Assignment CastContext = 'a'
 	Explicit   CastContext = 'e'
 )
 
-// CastMethod says what does the cast.
+// CastMethod says how a cast is performed (pg_cast.castmethod).
 type CastMethod byte
 
 // The methods of pg_cast.
@@ -29,14 +29,14 @@ type Cast struct {
 	Method         CastMethod
 }
 
-// Allows tells whether the cast may be used in a context.
+// Allows reports whether the cast may be used in a context.
 func (c *Cast) Allows(context CastContext) bool {
 	return context == Explicit || c.Context == Implicit || context == c.Context
 }
 
 var casts, castList = loadCasts()
 
-// FindCast returns PostgreSQL's own cast between two types, or nil.
+// FindCast returns the built-in cast between two types, or nil.
 func FindCast(source, target OID) *Cast { return casts[[2]OID{source, target}] }
 
 // Casts lists pg_cast's rows by OID. The slice must not be changed.

@@ -9,20 +9,18 @@ import (
 
 // Label is one value of an enum.
 //
-// In memory, in rows and in keys a value is its label's position, which nothing changes:
-// neither another label before it nor a new name. Positions order as the labels do, so
-// that an enum compares, sorts and hashes as a float8 does.
+// Vectors, rows and keys represent an enum value by its label's Position, which stays the same when labels are added or
+// renamed. Positions have the order of the labels, so an enum compares, sorts and hashes like a float8.
 type Label struct {
 	OID      OID     `json:"oid"`
 	Name     string  `json:"name"`
 	Position float64 `json:"position"`
 	Order    float32 `json:"order"` // pg_enum.enumsortorder
-	// New labels were added to their enum by the transaction at hand, and may not be used
-	// before its end.
+	// New marks a label that the current transaction has added. It cannot be used until that commits.
 	New bool `json:"-"`
 }
 
-// LabelAt is the label of a position, or nil.
+// LabelAt returns the label with the given position, or nil.
 func (t *Type) LabelAt(position float64) *Label {
 	i, ok := slices.BinarySearchFunc(t.Labels, position, func(l Label, p float64) int { return cmp.Compare(l.Position, p) })
 	if !ok {
@@ -31,10 +29,10 @@ func (t *Type) LabelAt(position float64) *Label {
 	return &t.Labels[i]
 }
 
-// fewLabels are searched one by one.
+// fewLabels is the number of labels up to which LabelNamed uses a linear search.
 const fewLabels = 16
 
-// SetLabels gives a new enum its labels. Many are found by a map, which is made when the first is looked for.
+// SetLabels sets the labels of a new enum type. If there are many, the first lookup by name builds an index.
 func (t *Type) SetLabels(labels []Label) {
 	if t.Labels, t.places = labels, nil; len(labels) <= fewLabels {
 		return
@@ -48,7 +46,7 @@ func (t *Type) SetLabels(labels []Label) {
 	})
 }
 
-// Alike tells whether two versions of a type say the same.
+// Alike reports whether two versions of a type have the same definition.
 func (t *Type) Alike(other *Type) bool {
 	a, b := *t, *other
 	a.SetLabels(nil)
@@ -56,7 +54,7 @@ func (t *Type) Alike(other *Type) bool {
 	return slices.Equal(t.Labels, other.Labels) && reflect.DeepEqual(&a, &b)
 }
 
-// LabelNamed is the label of a name, or nil.
+// LabelNamed returns the label with the given name, or nil.
 func (t *Type) LabelNamed(name string) *Label {
 	if t.places != nil {
 		if i, ok := t.places()[name]; ok {

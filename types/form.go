@@ -5,43 +5,44 @@ import (
 	"sync"
 )
 
-// Form is how the values of an extension's own base type are read, written and compared. They are bytes, in vectors
-// and in rows; what they mean the extension alone knows.
+// Form implements an extension's base type: its input, output and comparison functions. Vectors and rows hold the values as
+// bytes that only the extension interprets.
 type Form struct {
-	// Name is what catalogs remember of the type: it must stay the same for ever.
+	// Name identifies the implementation in stored catalogs, so it must never change.
 	Name string
 	// Read parses a value, and Write appends its text. Read and Receive may return a value with a *pgerr.Error of severity NOTICE.
 	Read  func(text string) (string, error)
 	Write func(dst []byte, value string) []byte
-	// Receive and Send do so with the binary form; nil: the type has none.
+	// Receive and Send do the same for the binary format. They are nil if the type has none.
 	Receive func(wire string) (string, error)
 	Send    func(dst []byte, value string) []byte
-	// Recode gives a binary form with its texts converted from or to the client's character set; nil: it has none. RecodeAll
-	// does so for one that is a text.
+	// Recode converts the text within a binary value from or to the client encoding. It is nil if the format contains no text.
+	// Use RecodeAll if the whole value is text.
 	Recode func(wire []byte, convert func([]byte) ([]byte, error)) ([]byte, error)
-	// ReadNumber and WriteNumber are there instead if values are kept, and compare, as int8 does; then the rest is not heeded.
-	// lax: a value may have a wrong check digit (format.Context).
+	// ReadNumber and WriteNumber replace all other functions for a type that is stored and compared as int8. If lax is set,
+	// input may have a wrong check digit (see format.Context).
 	ReadNumber  func(text string, lax bool) (int64, error)
 	WriteNumber func(dst []byte, value int64) []byte
-	// Key gives the text by whose order values are compared: under their collation if they are Collated, else by its
-	// bytes. Values with the same key are equal. nil: they have no order, and are equal if their bytes are.
+	// Key returns a value's sort key. Keys are compared under the value's collation if Collated is set, and otherwise bytewise.
+	// Values with equal keys are equal. If Key is nil, the type has no order, and values are equal if their bytes are.
 	Key      func(value string) string
 	Collated bool
-	// ReadMod parses the arguments of a type name into a modifier, and ApplyMod checks or adapts a value to one; nil: the type has
-	// none. WriteMod appends one with its parentheses; nil: as a number.
+	// ReadMod parses the arguments of a type name into a type modifier, and ApplyMod checks or coerces a value to one. Both are
+	// nil if the type has no modifiers. WriteMod appends a modifier with its parentheses; if it is nil, the modifier is printed
+	// as a number.
 	ReadMod  func(args []string) (int32, error)
 	ApplyMod func(value string, mod int32) (string, error)
 	WriteMod func(dst []byte, mod int32) []byte
-	// Fetch and Store do value['key'], and the assignment to it; a nil text is null, as value may be for Store. nil: there are no
+	// Fetch evaluates value['key'], and Store assigns to it. A nil pointer means NULL. Both are nil if the type has no
 	// subscripts.
 	Fetch func(value, key string) *string
 	Store func(value *string, key string, to *string) string
 }
 
-// forms are those of all extensions, by name: the types at which Root ends.
+// forms maps the name of each registered Form to the type that represents it, which is what Root returns.
 var forms sync.Map
 
-// RegisterForm makes a form known, before any catalog is read.
+// RegisterForm registers a Form. It must be called before any catalog is read.
 func RegisterForm(f *Form) {
 	t := &Type{Name: f.Name, Kind: Base, Phys: Bytes, Len: -1, Category: 'U', Delim: ',', Align: 'i', Storage: 'x', Form: f}
 	if f.Number() {
@@ -53,17 +54,17 @@ func RegisterForm(f *Form) {
 	forms.Store(f.Name, t)
 }
 
-// FormNamed finds the type that stands for a form, or nil.
+// FormNamed returns the type that represents the named Form, or nil.
 func FormNamed(name string) *Type {
 	t, _ := forms.Load(name)
 	found, _ := t.(*Type)
 	return found
 }
 
-// Number tells whether values are kept and compared as int8 is.
+// Number reports whether values are stored and compared as int8. f may be nil.
 func (f *Form) Number() bool { return f != nil && f.ReadNumber != nil }
 
-// Compared is what a value of the form is compared by.
+// Compared returns the sort key of a value, or the value itself if the type has no Key.
 func (f *Form) Compared(value string) string {
 	if f.Key == nil {
 		return value
@@ -71,7 +72,7 @@ func (f *Form) Compared(value string) string {
 	return f.Key(value)
 }
 
-// RecodeAll is a Form's Recode.
+// RecodeAll implements Form.Recode for a binary format that is entirely text.
 func RecodeAll(wire []byte, convert func([]byte) ([]byte, error)) ([]byte, error) {
 	return convert(wire)
 }

@@ -112,7 +112,7 @@ const (
 	OIDRegtypeArray            OID = 2211
 )
 
-// The types that the program names, from the table of facts.
+// The built-in types that Go code refers to.
 var (
 	BoolType                = mustFind(OIDBool)
 	Bytea                   = mustFind(OIDBytea)

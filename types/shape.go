@@ -1,16 +1,16 @@
 package types
 
-// EnumArray stands for the arrays of all enums, where only the layout counts.
+// EnumArray is the Shape of all arrays of enums.
 var EnumArray = &Type{OID: OIDAnyArray, Name: "anyarray", Kind: Base, Phys: Bytes, Len: -1, Category: 'A', Elem: AnyEnum}
 
-// RangeArray and MultirangeArray stand so for the arrays of users' ranges and multiranges.
+// RangeArray and MultirangeArray are the Shapes of arrays of user-defined ranges and multiranges.
 var (
 	RangeArray      = &Type{OID: OIDAnyCompatibleRange, Name: "anyarray", Kind: Base, Phys: Bytes, Len: -1, Category: 'A', Elem: AnyRange}
 	MultirangeArray = &Type{OID: OIDAnyCompatibleMultirange, Name: "anyarray", Kind: Base, Phys: Bytes, Len: -1, Category: 'A', Elem: AnyMultirange}
 )
 
-// Shape is a type of PostgreSQL's own that has the layout and order of t: what is left of
-// a user's type where no catalog is at hand.
+// Shape returns a built-in type with the same layout and order as t. It stands in for a user-defined type where no catalog is
+// available.
 func (t *Type) Shape() *Type {
 	t = t.Root()
 	switch {
@@ -45,7 +45,7 @@ func (t *Type) Shape() *Type {
 	return Bytea
 }
 
-// ShapeOf is the shape of a number, or nil.
+// ShapeOf returns the Shape with the given OID, or nil.
 func ShapeOf(oid OID) *Type {
 	switch oid {
 	case OIDAnyArray:

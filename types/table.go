@@ -16,17 +16,16 @@ var rangeFacts string
 //go:embed facts/cast.tsv
 var castFacts string
 
-// builtin is filled before any other variable of the package is (they call
-// mustFind), and never changed.
+// builtin is immutable. It is initialized before the variables that call mustFind.
 var builtin = loadTypes()
 
-// Builtin returns PostgreSQL's own type of an OID, or nil.
+// Builtin returns the built-in type with the given OID, or nil.
 func Builtin(oid OID) *Type { return builtin.byOID[oid] }
 
-// BuiltinNamed returns PostgreSQL's own type of a name in pg_catalog, or nil.
+// BuiltinNamed returns the built-in type with the given name in pg_catalog, or nil.
 func BuiltinNamed(name string) *Type { return builtin.byName[name] }
 
-// Builtins lists PostgreSQL's own types by OID. The slice must not be changed.
+// Builtins returns the built-in types in OID order. The slice must not be changed.
 func Builtins() []*Type { return builtin.list }
 
 // RangeFacts lists pg_range: range, subtype, multirange, collation, operator class,
@@ -47,8 +46,8 @@ func mustFind(oid OID) *Type {
 	return t
 }
 
-// Facts splits an embedded table of facts into rows of fields. Lines that begin
-// with # are comments; \N is NULL and comes back as it stands.
+// Facts splits an embedded tab-separated table into rows of fields. Lines that begin with # are comments. \N means NULL, and is
+// returned unchanged.
 func Facts(text string) [][]string {
 	lines := strings.Split(text, "\n")
 	rows := make([][]string, 0, len(lines))
@@ -94,7 +93,7 @@ func loadTypes() *typeTable {
 	return table
 }
 
-// physOf is the layout of a built-in type.
+// physOf returns the physical layout of a built-in type.
 func physOf(t *Type) Phys {
 	switch t.Name {
 	case "bool":

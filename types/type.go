@@ -1,26 +1,24 @@
-// Package types says what a type is: its OID, how its values are laid out in
-// memory, and how it casts to others.
+// Package types describes SQL data types: a Type's OID, its physical layout in memory (Phys), and its casts. The subpackages
+// implement the values.
 //
-// The facts about PostgreSQL's own types are data: facts/type.tsv, cast.tsv and
-// range.tsv hold pg_type, pg_cast and pg_range of PostgreSQL 15 and are read
-// once at the start; pg_catalog shows the same tables. A user's enum, composite
-// or domain is a *Type that the catalog fills from its descriptor.
+// The built-in types are loaded at startup from facts/type.tsv, cast.tsv and range.tsv, which hold pg_type, pg_cast and
+// pg_range of PostgreSQL 15. The system catalogs show the same data. For a user-defined type, the catalog builds a *Type from
+// its descriptor.
 //
-// Invariants: a *Type is never changed after it is published; two of the same
-// OID within one catalog version describe the same type.
+// Invariants: a *Type is immutable once published. Within one catalog version, types with the same OID are the same type.
 package types
 
 // OID is a PostgreSQL object identifier.
 type OID uint32
 
-// FirstUser is the least OID of users' objects.
+// FirstUser is the lowest OID of a user-defined object.
 const FirstUser OID = 16384
 
-// Phys is how values of a type lie in a vector.
+// Phys is the physical layout of a type's values in a vector.
 type Phys uint8
 
-// The physical layouts. Fixed ones are slices of the Go type named; Bytes are
-// 16-byte views into a heap (vector.View).
+// The physical layouts. A fixed-width layout is a slice of the Go type named. Bytes is a slice of 16-byte views into a heap
+// (vector.View).
 const (
 	Void     Phys = iota
 	Bool          // bool
@@ -32,10 +30,10 @@ const (
 	Numeric       // numeric.Decimal
 	Interval      // datetime.Interval
 	TimeTZ        // datetime.TimeTZ
-	Bytes         // text and its kin, bytea, json, jsonb, uuid, arrays, records, ranges
+	Bytes         // character types, bytea, json, jsonb, uuid, arrays, records, ranges
 )
 
-// Width is how many bytes a value takes where it is stored, 0 if they differ.
+// Width returns the stored size of a value in bytes, or 0 if it is variable.
 func (p Phys) Width() int {
 	switch p {
 	case Bool:
@@ -89,19 +87,19 @@ type Type struct {
 	Elem      *Type // of an array, or of a fixed-length one such as oidvector
 	Array     OID   // its array type, or 0
 	Rel       OID   // of a composite: its pg_class row
-	Like      *Type // of a base type that a user made: the built-in one whose values it has, or that of its Form
-	Form      *Form // of what is like no built-in one: how an extension reads and compares its values
-	Shell     bool  // a name for what is still to be made
+	Like      *Type // of a user-defined base type: the built-in type that implements it, or its Form's type
+	Form      *Form // set in the type that represents an extension's Form
+	Shell     bool  // declared but not yet defined
 	Base      *Type // of a domain
 	BaseMod   int32
 	NotNull   bool                  // of a domain
 	Labels    []Label               // of an enum, in order
-	places    func() map[string]int // of many labels by their names, or nil
+	places    func() map[string]int // index of Labels by name; nil if there are few
 	Fields    []Field               // of a composite
 	Subtype   *Type                 // of a range or multirange
 	SubOrder  OID                   // of a range or multirange: the collation by which bounds compare
-	Discrete  bool                  // of a range or multirange: bounds are whole steps, and kept as [a,b)
-	Parts     *Type                 // of a multirange: the type of its ranges
+	Discrete  bool                  // of a range or multirange: the subtype is discrete, so bounds are normalized to [a,b)
+	Parts     *Type                 // of a multirange: its range type
 	Multi     OID                   // of a range: its multirange type
 	Input     OID                   // pg_proc rows of the I/O functions
 	Output    OID
@@ -117,12 +115,12 @@ type Field struct {
 	Name   string
 	Type   *Type
 	Mod    int32
-	Number int16 // of the column of its relation
-	// Under is the field's collation, or 0 for that of its type.
+	Number int16 // the column number in the type's relation
+	// Under is the field's collation, or 0 if it has its type's.
 	Under OID
 }
 
-// Collation is the one by which the field's values compare.
+// Collation returns the collation under which the field's values are compared.
 func (f Field) Collation() OID {
 	if f.Under == 0 || f.Under == NoCollation || !f.Type.Collatable() {
 		return f.Type.Collation
@@ -130,7 +128,8 @@ func (f Field) Collation() OID {
 	return f.Under
 }
 
-// NoCollation stands for the collation of an expression whose operands have different ones (manual, 24.2.2). Nothing that is stored has it.
+// NoCollation is the indeterminate collation of an expression whose operands have conflicting ones (PostgreSQL manual, 24.2.2).
+// It is never stored.
 const NoCollation OID = 1
 
 // The collations with fixed OIDs.
@@ -177,38 +176,38 @@ func (t *Type) NestsJSONB() bool {
 // IsDefaultCollation reports whether a collation is the default one of its database.
 func IsDefaultCollation(oid OID) bool { return ShownCollation(oid) == DefaultCollation }
 
-// PgCatalog and Public are the OIDs of two schemas that never change.
+// The fixed OIDs of the schemas pg_catalog, pg_toast and public.
 const (
 	PgCatalog OID = 11
 	PgToast   OID = 99
 	Public    OID = 2200
 )
 
-// IsArray tells a true array (any dimension) from everything else.
+// IsArray reports whether t is a true array type, as opposed to a FixedArray.
 func (t *Type) IsArray() bool {
 	return t.Elem != nil && t.Len == -1 && (t.Category == 'A' || t.OID == OIDRecordArray)
 }
 
-// Unreadable tells the types of catalogs that have a text to be shown and none that is read, as pg_node_tree.
+// Unreadable reports whether t is an internal type that has text output but no input, such as pg_node_tree.
 func (t *Type) Unreadable() bool { return t.Category == 'Z' && t.OID != OIDChar }
 
-// IsVector tells int2vector and oidvector.
+// IsVector reports whether t is int2vector or oidvector.
 func (t *Type) IsVector() bool { return t.OID == OIDInt2Vector || t.OID == OIDOidVector }
 
-// FixedArray tells names and points and their like, which have subscripts too.
+// FixedArray reports whether t is a fixed-length type that can be subscripted, such as name or point.
 func (t *Type) FixedArray() bool { return t.Elem != nil && t.Len > 0 }
 
-// IsRange tells ranges, also one of which the shape alone is known.
+// IsRange reports whether t is a range type, or the Shape of one.
 func (t *Type) IsRange() bool { return t.Kind == Range || t.OID == OIDAnyRange }
 
-// IsMultirange tells multiranges, also one of which the shape alone is known.
+// IsMultirange reports whether t is a multirange type, or the Shape of one.
 func (t *Type) IsMultirange() bool { return t.Kind == Multirange || t.OID == OIDAnyMultirange }
 
-// Collatable tells whether values are compared under a collation.
+// Collatable reports whether values are compared under a collation.
 func (t *Type) Collatable() bool { return t.Collation != 0 }
 
-// Root is the type that says how values are kept, compared and written: that under all domains, and of
-// a user's base type the one that it is like.
+// Root returns the type that determines how values are stored, compared and printed. It looks through domains, and from a
+// user-defined base type to the type that implements it.
 func (t *Type) Root() *Type {
 	if t = t.Undomained(); t.Like != nil {
 		return t.Like
@@ -216,7 +215,7 @@ func (t *Type) Root() *Type {
 	return t
 }
 
-// Undomained is the type under all domains, by which functions and operators are found.
+// Undomained returns the base type under all domains. Functions and operators are resolved by it.
 func (t *Type) Undomained() *Type {
 	for t.Kind == Domain {
 		t = t.Base
@@ -224,7 +223,7 @@ func (t *Type) Undomained() *Type {
 	return t
 }
 
-// Polymorphic tells anyelement and its kin.
+// Polymorphic reports whether t is a polymorphic pseudo-type, such as anyelement.
 func (t *Type) Polymorphic() bool {
 	switch t.OID {
 	case OIDAnyElement, OIDAnyArray, OIDAnyNonArray, OIDAnyEnum, OIDAnyRange, OIDAnyMultirange,
