@@ -1,13 +1,12 @@
-// Package array is PostgreSQL's arrays as bytes: any number of dimensions, any
-// lower bounds, null elements.
+// Package array encodes PostgreSQL arrays as bytes. They may have several dimensions, arbitrary lower bounds and null elements.
 //
 // An array value is
 //
 //	| ndim u8 | flags u8 | element OID u32 | ndim × (length i32, lower bound i32) | null bitmap | datums |
 //
-// little-endian; flag 1 says that the bitmap (one bit an element, set is null,
-// whole bytes) is there. Datums are vector.AppendDatum's, in row-major order, nulls
-// left out. An empty array has ndim 0. int2vector and oidvector have the same form.
+// Numbers are little-endian. Flag 1 means that the null bitmap is present: one bit for each element, set for null, padded to
+// whole bytes. The datums are encoded by vector.AppendDatum, in row-major order and without the nulls. An empty array has ndim
+// 0. int2vector and oidvector use the same encoding.
 package array
 
 import (
@@ -26,10 +25,10 @@ const MaxDims = 6
 // maxElements is PostgreSQL's MaxArraySize, for 8-byte datums.
 const maxElements = 134217727
 
-// elementBytes is the most that an element takes in memory beside its heap.
+// elementBytes is the maximum memory of a decoded element, apart from its heap.
 const elementBytes = 16
 
-// Dim is one dimension: how many elements, numbered from Lower.
+// Dim is one dimension of an array: its length and its lower bound.
 type Dim struct{ Length, Lower int32 }
 
 // Array is a decoded array. Elems holds all elements in row-major order.
@@ -94,10 +93,10 @@ func Append(dst []byte, elem types.OID, dims []Dim, v *vector.Vector, rows []int
 	return dst
 }
 
-// many elements are worth it to find out first how many bytes they are.
+// many is the number of elements from which computing their size in advance pays off.
 const many = 1 << 12
 
-// datumBytes is about how long the datums of some rows are.
+// datumBytes estimates the encoded size of some rows.
 func datumBytes(v *vector.Vector, rows []int32) int {
 	if width := v.Phys().Width(); width > 0 {
 		return width * len(rows)
@@ -114,7 +113,7 @@ func datumBytes(v *vector.Vector, rows []int32) int {
 	return n
 }
 
-// AppendHeader appends what comes before the elements.
+// AppendHeader appends the part of an array's encoding that precedes the elements.
 func AppendHeader(dst []byte, elem types.OID, dims []Dim, anyNull bool) []byte {
 	flags := byte(0)
 	if anyNull {
@@ -151,7 +150,7 @@ func Header(b []byte) (elem types.OID, dims []Dim, ok bool) {
 
 func corrupt() error { return pgerr.New(pgerr.DataCorrupted, "array value is corrupt") }
 
-// Decode reads an array whose elements have type elem. nil stands for the built-in type that the value names.
+// Decode decodes an array with elements of type elem. If elem is nil, it uses the built-in type that the value names.
 func Decode(b []byte, elem *types.Type) (*Array, error) {
 	a := &Array{}
 	if err := a.Read(b, elem); err != nil {
@@ -160,7 +159,7 @@ func Decode(b []byte, elem *types.Type) (*Array, error) {
 	return a, nil
 }
 
-// Read is Decode into an array whose memory is used again.
+// Read is like Decode, but reuses the memory of a.
 func (a *Array) Read(b []byte, elem *types.Type) error {
 	oid, dims, ok := Header(b)
 	if !ok {
@@ -212,7 +211,7 @@ func (a *Array) Read(b []byte, elem *types.Type) error {
 	return nil
 }
 
-// Pieces appends the bytes of an array's elements as they lie, which stay the array's; that of a null is nil.
+// Pieces appends the encoded bytes of each element, or nil for a null. They point into b.
 func Pieces(dst [][]byte, b []byte, elem *types.Type) ([][]byte, error) {
 	n, nulls, rest, ok := parts(b)
 	for i := 0; i < n && ok; i++ {
@@ -231,7 +230,7 @@ func Pieces(dst [][]byte, b []byte, elem *types.Type) ([][]byte, error) {
 	return dst, nil
 }
 
-// parts are the number of an array's elements, the bitmap of nulls if there is one, and the datums.
+// parts splits an array into its element count, its null bitmap if it has one, and its datums.
 func parts(b []byte) (n int, nulls, datums []byte, ok bool) {
 	if len(b) < 6 || len(b) < 6+8*int(b[0]) {
 		return 0, nil, nil, false

@@ -9,8 +9,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// These change a decoded array where it lies. A change costs what its elements do, however many there are already. One
-// that is refused leaves the array as it was.
+// The functions in this file change a decoded array in place. The cost depends only on the elements changed, not on the array's
+// length. A change that fails leaves the array as it was.
 
 // Empty is an array without elements.
 func Empty(elem *types.Type) *Array {
@@ -54,7 +54,7 @@ func (a *Array) SetElement(subscripts []int32, value *vector.Vector, i int) erro
 	if err := a.room(n); err != nil {
 		return err
 	}
-	if low < d.Lower { // the others go behind the new ones
+	if low < d.Lower { // the existing elements move after the new ones
 		was := *a
 		*a = Array{Elem: a.Elem, Elems: vector.New(a.Elems.Type, n)}
 		a.extend(n)
@@ -69,7 +69,7 @@ func (a *Array) SetElement(subscripts []int32, value *vector.Vector, i int) erro
 	return nil
 }
 
-// Push puts row i of value behind the last element of an array of one dimension at the most.
+// Push appends row i of value to an empty or one-dimensional array.
 func (a *Array) Push(value *vector.Vector, i int) error {
 	switch len(a.Dims) {
 	case 0:
@@ -90,8 +90,7 @@ func (a *Array) Push(value *vector.Vector, i int) error {
 	return pgerr.New(pgerr.DataException, "argument must be empty or one-dimensional array")
 }
 
-// Join puts the elements of b behind those of a. One of them may have a dimension less than the other, and is an element
-// of it then.
+// Join appends the elements of b to a. If one has one dimension less than the other, it is treated as an element of the other.
 func (a *Array) Join(b *Array) error {
 	switch {
 	case len(b.Dims) == 0:
@@ -140,7 +139,7 @@ func (a *Array) Join(b *Array) error {
 	return nil
 }
 
-// room asks for the memory that extend needs, where the elements move.
+// room reserves the memory that extend needs if it has to reallocate.
 func (a *Array) room(n int) error {
 	if n <= a.Elems.Cap() {
 		return nil
@@ -157,7 +156,7 @@ func (a *Array) extend(n int) {
 	a.N = n
 }
 
-// set replaces an element. What the old ones leave behind is let go of when it is most of the memory.
+// set replaces an element. It compacts the heap once replaced values take most of it.
 func (a *Array) set(k int, value *vector.Vector, i int) {
 	if a.Elems.Phys() == types.Bytes && !a.Elems.Null(k) {
 		if a.left += a.Elems.Len(k); a.left > max(leastLeft, a.Elems.HeapBytes()/2) && a.Elems.HeapBytes() > leastLeft {
@@ -171,5 +170,5 @@ func (a *Array) set(k int, value *vector.Vector, i int) {
 	a.Elems.Set(k, value, i)
 }
 
-// leastLeft is how many bytes of replaced elements are no matter.
+// leastLeft is the size of replaced elements below which the heap is not compacted.
 const leastLeft = 64 << 10

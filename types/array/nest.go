@@ -5,7 +5,7 @@ import (
 	"datapunk/types"
 )
 
-// Nest joins arrays, which have the same dimensions, to one with the given ones. Their datums are copied as they lie.
+// Nest joins arrays of equal dimensions into one array with the given dimensions. It copies their datums without decoding them.
 func Nest(elem types.OID, dims []Dim, arrays [][]byte) ([]byte, error) {
 	n, err := Count(dims)
 	if err != nil {

@@ -9,10 +9,10 @@ import (
 	"datapunk/types/vector"
 )
 
-// These read and write single elements where they lie. PL/pgSQL's loops do so for each element of an array, which would
-// take the square of its length if the whole array were decoded each time.
+// The functions in this file read and write single elements of an encoded array. PL/pgSQL loops do that for each element, which
+// would take quadratic time if the array were decoded each time.
 
-// place is where element k of an array begins, and whether it is null; ok is false if b is no sound array.
+// place returns the offset of element k, and whether it is null. ok is false if b is not a valid array.
 func place(b []byte, dims int, elem *types.Type, k int) (at int, null, ok bool) {
 	at = 6 + 8*dims
 	before := k // datums ahead of it
@@ -125,18 +125,18 @@ func Cut(b []byte, elem *types.Type, low, high int32, out *vector.Vector, i int)
 	return true
 }
 
-// oneDim is the length of what comes before the elements of an array of one dimension without nulls.
+// oneDim is the header size of a one-dimensional array without nulls.
 const oneDim = 14
 
-// Push sets row i of out to an array of one dimension with an element more, in front of the others or behind them. done is
-// false where nulls are in the way, or there is no element yet.
+// Push sets row i of out to a one-dimensional array with an element prepended or appended. done is false if nulls are involved,
+// or the array is empty.
 func Push(b []byte, value *vector.Vector, row int, front bool, out *vector.Vector, i int) (done bool) {
 	if len(b) < oneDim || b[0] != 1 || b[1] != 0 || value.Null(row) {
 		return false
 	}
 	dim := Dim{int32(binary.LittleEndian.Uint32(b[6:])) + 1, int32(binary.LittleEndian.Uint32(b[10:]))}
 	if _, err := Count([]Dim{dim}); err != nil || front && dim.Lower == math.MinInt32 {
-		return false // which says so
+		return false // the general path reports the error
 	}
 	var small [64]byte
 	if front {

@@ -5,8 +5,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// Reader decodes an array some elements at a time. It needs little memory however long the array is, and who stops early
-// does not pay for the rest.
+// Reader decodes an array incrementally. It needs little memory however long the array is, and a caller that stops early does
+// not pay for the rest.
 type Reader struct {
 	N     int           // elements in all
 	Elems vector.Vector // those that Next gave last
@@ -23,8 +23,7 @@ func (r *Reader) Open(b []byte, elem *types.Type) (ok bool) {
 	return ok && r.N >= 0
 }
 
-// Next decodes the next elements, as many as a batch has rows, and tells how many. That is 0 at the end, and where the bytes are
-// corrupt.
+// Next decodes up to a batch of elements, and returns their number. It returns 0 at the end, or if the bytes are corrupt.
 func (r *Reader) Next() (n int) {
 	n = min(r.N-r.at, vector.Size)
 	if n == 0 {

@@ -81,7 +81,7 @@ func (a *Array) SetSlice(elem *types.Type, low, high []int32, hasLow, hasHigh []
 		if d := a.Dims; len(d) > 1 && (l < d[i].Lower || int64(h) >= int64(d[i].Lower)+int64(d[i].Length)) {
 			return fail("array subscript out of range")
 		}
-		whole := int64(h) - int64(l) + 1 // what the array comes to hold
+		whole := int64(h) - int64(l) + 1 // the resulting length
 		if len(a.Dims) == 1 {
 			d := a.Dims[0]
 			whole = max(int64(h), int64(d.Lower)+int64(d.Length)-1) - int64(min(l, d.Lower)) + 1
