@@ -1,9 +1,8 @@
-// Package bitstring is the values of bit(n) and bit varying(n).
+// Package bitstring implements the values of bit(n) and bit varying(n).
 //
-// In vectors and on disk a bit string is cut into sevens, the last piece perhaps
-// shorter. Each piece is one byte: its place among all strings of one to seven bits in
-// dictionary order, from 1. So bytes order and equal as SQL has it, shorter strings
-// before those that continue them, without a length beside them; zero is in no form.
+// In vectors and on disk, a bit string is split into groups of seven bits, of which the last may be shorter. Each group becomes
+// one byte: its 1-based rank among all strings of one to seven bits in lexicographic order. So bytewise comparison gives SQL's
+// order, in which a prefix sorts first, and no length is stored. The encoding contains no zero byte.
 package bitstring
 
 import (
@@ -13,11 +12,10 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// piece is how many bits a byte of the form stands for.
+// piece is the number of bits in each byte of the encoding.
 const piece = 7
 
-// Bits is a bit string unpacked: the first bit is the highest of the first byte, and
-// what follows the last is zero.
+// Bits is a decoded bit string. The first bit is the highest of the first byte, and the padding bits are zero.
 type Bits struct {
 	N    int
 	Data []byte
@@ -87,7 +85,7 @@ func (b Bits) Form() []byte {
 // Bit is bit i, 0 or 1.
 func (b Bits) Bit(i int) byte { return b.Data[i/8] >> (7 - i%8) & 1 }
 
-// trim clears what follows the last bit.
+// trim clears the padding bits.
 func (b Bits) trim() Bits {
 	if rest := b.N % 8; rest != 0 {
 		b.Data[len(b.Data)-1] &= 0xff << (8 - rest)
@@ -129,7 +127,7 @@ func (b Bits) Concat(c Bits) Bits {
 	return out
 }
 
-// Count is how many bits are set.
+// Count returns the number of set bits.
 func (b Bits) Count() (n int) {
 	for _, c := range b.Data {
 		n += bits.OnesCount8(c)
@@ -137,7 +135,7 @@ func (b Bits) Count() (n int) {
 	return n
 }
 
-// FromInt gives the low n bits of a number, with its sign before them if there are more.
+// FromInt returns the low n bits of a number, with its sign before them if there are more.
 func FromInt(x int64, n int) Bits {
 	b := Make(n)
 	for k := range b.Data {
@@ -152,7 +150,7 @@ func FromInt(x int64, n int) Bits {
 	return b
 }
 
-// Int reads the string as a number of so many bits.
+// Int returns the bits as an integer.
 func (b Bits) Int() (x int64) {
 	for i := range b.N {
 		x = x<<1 | int64(b.Bit(i))
