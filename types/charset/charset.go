@@ -1,7 +1,8 @@
 // Package charset converts between UTF8 and the other character sets that PostgreSQL knows (manual, 24.3).
 //
-// Those of one byte are facts/single.tsv, read from a PostgreSQL 15 server. Those of several are golang.org/x/text's, with
-// the differences of facts/several.tsv. EUC_TW, JOHAB, MULE_INTERNAL and the two sets of JIS X 0213 are names alone.
+// Single-byte encodings are defined by facts/single.tsv, which was read from a PostgreSQL 15 server. Multibyte encodings come
+// from golang.org/x/text, with the corrections in facts/several.tsv. EUC_TW, JOHAB, MULE_INTERNAL and the two encodings of JIS
+// X 0213 are known by name only.
 package charset
 
 import (
@@ -77,7 +78,7 @@ var byName = func() map[string]*Set {
 	return m
 }()
 
-// Find gives the set of a name, or nil.
+// Find returns the set of a name, or nil.
 func Find(name string) *Set {
 	if s := byName[name]; s != nil {
 		return s
@@ -85,7 +86,7 @@ func Find(name string) *Set {
 	return byName[bare(name)]
 }
 
-// ByID gives the set of a number, or nil.
+// ByID returns the set of a number, or nil.
 func ByID(id int32) *Set {
 	if id < 0 || int(id) >= len(sets) {
 		return nil
@@ -93,13 +94,13 @@ func ByID(id int32) *Set {
 	return sets[id]
 }
 
-// Converts tells whether text can be brought to the set and back.
+// Converts reports whether text can be converted to and from the set.
 func (s *Set) Converts() bool { return s.table != nil || s == UTF8 || s.Name == "SQL_ASCII" }
 
 // relatives are sets that PostgreSQL converts into each other; all others only go to UTF8 and back.
 var relatives = []string{"LATIN2 WIN1250", "ISO_8859_5 KOI8R WIN1251 WIN866", "EUC_JP SJIS"}
 
-// Convertible tells whether there is a conversion between two sets.
+// Convertible reports whether there is a conversion between two sets.
 func Convertible(from, to *Set) bool {
 	for _, group := range relatives {
 		if names := strings.Fields(group); slices.Contains(names, from.Name) && slices.Contains(names, to.Name) {
@@ -109,13 +110,13 @@ func Convertible(from, to *Set) bool {
 	return from.Plain() || to.Plain()
 }
 
-// Plain tells whether text of the set is taken as UTF8.
+// Plain reports whether text of the set is taken as UTF8.
 func (s *Set) Plain() bool { return s.table == nil }
 
-// Embeds tells whether bytes of ASCII may be part of other characters.
+// Embeds reports whether ASCII bytes may occur within multibyte characters.
 func (s *Set) Embeds() bool { return s.multi != nil && s.multi.last < 0x80 }
 
-// Whole is how many bytes of b are whole characters.
+// Whole returns the length of the longest prefix of b that consists of whole characters.
 func (s *Set) Whole(b []byte) (n int) {
 	for n < len(b) {
 		size := 1

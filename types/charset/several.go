@@ -14,12 +14,12 @@ import (
 	"golang.org/x/text/encoding/traditionalchinese"
 )
 
-// multi is how a set has characters of several bytes.
+// multi describes a multibyte encoding.
 type multi struct {
 	encoding.Encoding
 	last  int                 // the least last byte in the lines of facts/several.tsv
 	size  func(b []byte) int  // of the first character, whose first byte is not ASCII; more than 1 if b ends too soon to tell
-	valid func(c []byte) bool // whether its bytes may stand together
+	valid func(c []byte) bool // reports whether the bytes form a valid character
 }
 
 var several = map[string]*multi{

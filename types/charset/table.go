@@ -9,7 +9,7 @@ import (
 	"golang.org/x/text/encoding"
 )
 
-// table says which characters the codes of a set stand for. A code is its bytes as a number.
+// table maps the codes of a set to characters. A code is a character's bytes as a number.
 type table struct {
 	runes  map[uint32]rune
 	codes  map[rune]uint32
@@ -65,7 +65,7 @@ func (t *table) encode(dst []byte, r rune) (out []byte, ok bool) {
 //go:embed facts/single.tsv
 var singles string
 
-// single gives the table of a set of one byte, nil for the others.
+// single returns the table of a set of one byte, nil for the others.
 func single(name string) func() *table {
 	_, line, ok := strings.Cut(singles, "\n"+name+"\t")
 	if !ok {
