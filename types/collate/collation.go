@@ -1,8 +1,8 @@
-// Package collate orders text.
+// Package collate compares text under collations.
 //
-// "C", "POSIX" and the default collation of a database without a locale order by bytes. Every other one has the order of its
-// language, with ties broken by bytes, so that equality is that of the bytes (PostgreSQL's deterministic collations). A user may
-// make one that is Loose: there what the order calls equal is equal.
+// "C", "POSIX" and the default collation of a database without a locale compare bytes. Every other collation follows its
+// language, and breaks ties bytewise, so only identical strings are equal (a deterministic collation). A user may also create a
+// nondeterministic one (Loose), which does not break ties.
 //
 // The standard collations (standard.go) order as ICU and glibc do. Databases of earlier releases keep ICU collations that are
 // implemented by golang.org/x/text/collate.
@@ -40,10 +40,10 @@ type Collation struct {
 	order                     func() order // set instead of passes in a standard collation
 }
 
-// pass is one look at two texts. The next one is taken where they are equal.
+// pass is one level of comparison. The next pass breaks its ties.
 type pass struct {
-	shape     func(string) string // what is looked at, nil: the text itself
-	collators *sync.Pool          // nil: the bytes count
+	shape     func(string) string // transforms the text before the comparison; may be nil
+	collators *sync.Pool          // nil compares bytes
 }
 
 // collator holds buffers, and so is for one goroutine at a time.
@@ -73,8 +73,8 @@ func load() ([]*Collation, map[string]*Collation, map[uint32]*Collation) {
 	return list, names, oids
 }
 
-// prepare makes a collation one that can compare. What x/text does not know of a locale's options further passes do: ka-shifted
-// leaves out spaces and punctuation, kf-upper puts upper case first, and kc tells it apart where accents do not count.
+// prepare builds a collation's passes. Extra passes implement the locale options that x/text lacks: ka-shifted ignores spaces
+// and punctuation, kf-upper sorts upper case first, and kc distinguishes case where accents are ignored.
 func (c *Collation) prepare() {
 	if IsStandard(c.OID) {
 		c.order = sync.OnceValue(c.openOrder)
@@ -110,7 +110,7 @@ func (c *Collation) prepare() {
 	}
 }
 
-// caseLevel tells whether a locale says kc, which may stand without a value.
+// caseLevel reports whether a locale has the option kc, which needs no value.
 func caseLevel(tag language.Tag) bool {
 	for _, e := range tag.Extensions() {
 		if slices.Contains(e.Tokens(), "kc") {
@@ -130,7 +130,7 @@ func words(s string) string {
 	}, s)
 }
 
-// cases says of each letter whether it is an upper-case one, by bytes in the order that is asked for.
+// cases returns a byte for each letter that encodes its case, in the requested order.
 func cases(s string, upperFirst bool) string {
 	out := make([]byte, 0, len(s))
 	for _, r := range s {
@@ -159,8 +159,8 @@ const firstOwn = 16384
 // own are the collations of users. A number is never used again.
 var own sync.Map
 
-// Register makes a user's collation one that orders as another does, or by an ICU locale of its own ("": it has none).
-// For the provider libc, locale is LC_CTYPE.
+// Register registers a user-defined collation with the order of another, or of its own ICU locale if that is not "". For the
+// provider libc, locale is LC_CTYPE.
 func Register(oid, as uint32, locale string, loose bool) {
 	like := find(as)
 	if like == nil || !loose && (locale == "" || locale == like.ICULocale) {
@@ -177,7 +177,7 @@ func Register(oid, as uint32, locale string, loose bool) {
 	own.Store(oid, &c)
 }
 
-// find is a collation, or that whose order it has; nil if there is none.
+// find returns a collation, or the one whose order it has, or nil.
 func find(oid uint32) *Collation {
 	if IsStandard(oid) {
 		return findStandard(oid)
@@ -189,7 +189,7 @@ func find(oid uint32) *Collation {
 	return found
 }
 
-// Loose tells whether texts of other bytes may be equal under a collation: PostgreSQL calls it nondeterministic.
+// Loose reports whether a collation is nondeterministic: texts with different bytes may be equal.
 func Loose(oid uint32) bool {
 	if oid < firstOwn {
 		return false
@@ -198,10 +198,10 @@ func Loose(oid uint32) bool {
 	return c != nil && c.loose
 }
 
-// options are what a locale may say of its order that is heeded, in BCP 47's words.
+// options lists the supported BCP 47 collation keys.
 var options = []string{"co", "ka", "kb", "kc", "kf", "kn", "ks"}
 
-// Understood tells whether the order of an ICU locale can be had. What is no language has the order of the root, as in ICU.
+// Understood reports whether the order of an ICU locale is supported. As in ICU, an unknown language has the root order.
 func Understood(locale string) bool {
 	for _, e := range icu(locale).Extensions() {
 		for i, word := range e.Tokens() {
@@ -263,7 +263,7 @@ func Name(oid uint32) string {
 	return strconv.FormatUint(uint64(oid), 10)
 }
 
-// Bytewise tells whether a collation orders by bytes; 0 (none) does.
+// Bytewise reports whether a collation orders by bytes; 0 (none) does.
 func Bytewise(oid uint32) bool {
 	switch oid {
 	case 0, 100, 950, 951:
@@ -273,7 +273,7 @@ func Bytewise(oid uint32) bool {
 	return c == nil || c.Provider == 'b' || c.Provider == 'c' && c.order == nil
 }
 
-// language is whose order the collation has: the root's if it names none.
+// language returns the collation's language, or the root if it names none.
 func (c *Collation) language() language.Tag {
 	if c.Provider == 'i' {
 		return icu(c.ICULocale)
