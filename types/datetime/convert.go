@@ -115,9 +115,8 @@ func (t Timestamp) ToLocal(z *Zone) (Timestamp, error) {
 	return r, nil
 }
 
-// ZoneArgument is the text operand of AT TIME ZONE: an abbreviation or a zone
-// name. A dynamic abbreviation is fixed at t: local says what t is. 22023 if
-// there is none.
+// ZoneArgument resolves the text operand of AT TIME ZONE, an abbreviation or a zone name. A dynamic abbreviation is resolved at
+// t, which is a local time if local is set. An unknown name fails with 22023.
 func ZoneArgument(name string, t Timestamp, local bool) (*Zone, error) {
 	a, isAbbrev, z, err := lookupZoneOrAbbrev(name)
 	if err != nil || !isAbbrev {

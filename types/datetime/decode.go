@@ -162,8 +162,7 @@ func atoi(s string) int {
 	return int(int32(v))
 }
 
-// run reads digits run together: a date yymmdd or yyyymmdd, or a time hhmmss or
-// hhmm. what says which one it was.
+// run parses concatenated digits: a date yymmdd or yyyymmdd, or a time hhmmss or hhmm. what reports which it was.
 func (d *decoder) run(s string, mask uint32) (tmask uint32, what fieldType, r result) {
 	if p := strings.IndexByte(s, '.'); p >= 0 {
 		var f float64
@@ -197,7 +196,7 @@ func (d *decoder) run(s string, mask uint32) (tmask uint32, what fieldType, r re
 	return 0, 0, badFormat
 }
 
-// number places one numeric field by what is known so far.
+// number interprets a numeric field, based on the fields seen so far.
 func (d *decoder) number(s string, textMonth bool, mask uint32) (tmask uint32, r result) {
 	v, n, over := number(s)
 	if over {
@@ -397,7 +396,7 @@ func (d *decoder) today(days int) {
 	d.setJulian(julian(f.year, f.mon, f.day) + days)
 }
 
-// labelled reads a number whose meaning the field before it gave.
+// labelled parses a number whose meaning the preceding field determines.
 func (d *decoder) labelled(s string) (tmask uint32, r result) {
 	label := d.label
 	d.label, d.special = 0, 0
@@ -479,7 +478,7 @@ func (d *decoder) labelled(s string) (tmask uint32, r result) {
 	return 0, badFormat
 }
 
-// word reads one textual field. skip says that it means nothing.
+// word parses a textual field. skip reports a noise word.
 func (d *decoder) word(l *lexer, i int) (tmask uint32, skip bool, r result) {
 	tm := &d.tm
 	s := l.fields[i].text

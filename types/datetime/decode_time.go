@@ -114,7 +114,7 @@ func (d *decoder) timeZone() result {
 		at.year, at.mon, at.day = now.year, now.mon, now.day
 	}
 	if d.dynamic != nil {
-		if d.mask&maskDate != 0 && !hasDate { // the offset would be that of no day
+		if d.mask&maskDate != 0 && !hasDate { // the offset cannot be determined without a full date
 			return badFormat
 		}
 		off, _ := d.dynamic.offsetLocal(&at)

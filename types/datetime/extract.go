@@ -27,7 +27,7 @@ const (
 	partFarEpoch // units microseconds since 2000, too many since 1970
 )
 
-// IsNull says that the field has no value, as the month of infinity.
+// IsNull reports whether the field has no value, like the month of infinity.
 func (p Part) IsNull() bool { return p.kind == partNull }
 
 // Scaled is the value that extract returns as an integer, times ten to the power of -scale, if it is one.
@@ -94,7 +94,7 @@ func unitOf(name string) (low string, t token, ok bool) {
 	return low, t, ok
 }
 
-// lastUnit is the one that was asked for last: a query asks for the same in every row.
+// lastUnit caches the last unit that was looked up, since a query uses the same one for every row.
 var lastUnit atomic.Pointer[unit]
 
 type unit struct {
@@ -151,7 +151,7 @@ func decade(y int) int {
 	return -((8 - (y - 1)) / 10)
 }
 
-// datePart gives the fields that depend on the date alone.
+// datePart returns the fields that depend on the date alone.
 func datePart(k kind, f *fields) (Part, bool) {
 	v := 0
 	switch k {
@@ -220,7 +220,7 @@ func zonePart(k kind, east int) (Part, bool) {
 	return Part{}, false
 }
 
-// infinitePart gives the fields of ±infinity; false for a unit without one.
+// infinitePart returns the fields of ±infinity; false for a unit without one.
 func infinitePart(k kind, neg, zoned, date bool) (Part, bool) {
 	switch k {
 	case kYear, kDecade, kCentury, kMillenn, kJulian, kISOYear, kEpoch:

@@ -286,7 +286,7 @@ func (in *charInput) action(n *node) (s string, number bool, err error) {
 	return "", false, nil
 }
 
-// zeroed writes a number with zeros up to a width, in which its sign counts.
+// zeroed formats a number, padded with zeros to a width that includes its sign.
 func zeroed(v int64, width int) string {
 	const zeros = "00000000"
 	if v < 0 || width > len(zeros) {

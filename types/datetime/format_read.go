@@ -13,12 +13,12 @@ import (
 // templateReader reads input by a template.
 type templateReader struct {
 	in    string
-	s     string // what remains
+	s     string // the remaining input
 	nodes []node
 	conv  convention
 	names *locale.Locale
 	style *Style // nil in SQL/JSON
-	// strict: the input is as the template says, to the letter (SQL/JSON).
+	// strict requires the input to match the template exactly, for SQL/JSON.
 	strict bool
 
 	hh, pm, mi, ss, ssss, ms, us int
@@ -44,7 +44,7 @@ func (t *templateReader) set(dst *int, v int, n *node) error {
 	return nil
 }
 
-// openEnded tells whether the number of a node may have any count of digits.
+// openEnded reports whether the number of a node may have any count of digits.
 func (t *templateReader) openEnded(i int) bool {
 	n := &t.nodes[i]
 	if n.fm || n.th {
@@ -436,7 +436,7 @@ func (t *templateReader) round(stamp Timestamp) Timestamp {
 	return stamp.Round(t.precision)
 }
 
-// result puts what was read together; zone holds ±hh:mm if one was read.
+// result assembles the fields that were read. zone is ±hh:mm if an offset was read.
 func (t *templateReader) result(f *fields, typeName string) (zone string, err error) {
 	f.mon, f.day = 1, 1
 	if t.ssss != 0 {

@@ -8,7 +8,7 @@ import (
 	"datapunk/types/numeric"
 )
 
-// nodeKind is what one piece of a template is.
+// nodeKind is the kind of a node of a template.
 type nodeKind uint8
 
 const (

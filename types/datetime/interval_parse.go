@@ -135,8 +135,7 @@ func (s *span) interval() (Interval, bool) {
 	return Interval{Micros: s.micros, Days: int32(s.days), Months: int32(m)}, fits32(m)
 }
 
-// add adds v+f units; ok is false for an overflow, known for a unit that has no
-// place in an interval.
+// add adds v+f units. ok is false on overflow, and known is false for a unit that intervals do not have.
 func (s *span) add(unit kind, v int64, f float64) (mask uint32, known, ok bool) {
 	switch unit {
 	case kMicro:

@@ -16,7 +16,7 @@ const (
 	ftSpecial
 )
 
-// result is what a decoder found.
+// result is the outcome of decoding a field.
 type result uint8
 
 const (

@@ -7,7 +7,7 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// Moment is a date or time whose type is known by its value alone, as SQL/JSON has them.
+// Moment is a date or time value that carries its own type, as in SQL/JSON.
 type Moment struct {
 	Kind  MomentKind
 	Date  Date      // of a date
@@ -33,7 +33,7 @@ func (k MomentKind) String() string {
 	return [...]string{"date", "time without time zone", "time with time zone", "timestamp without time zone", "timestamp with time zone"}[k]
 }
 
-// CheckTemplate refuses what a template of SQL/JSON may not have between its fields.
+// CheckTemplate refuses the separators that a SQL/JSON template may not have between its fields.
 func CheckTemplate(format string) error {
 	for _, n := range parseTemplate(format) {
 		if n.kind != nodeAction && !n.quoted && !strings.Contains("-./,':; ", n.text) {
@@ -43,8 +43,8 @@ func CheckTemplate(format string) error {
 	return nil
 }
 
-// ReadMoment reads a text that is exactly as a template says; the template's fields decide
-// the type. Errors: 22007, 22008, 22009.
+// ReadMoment parses a text that must match a template exactly. The template's fields determine the type. It fails with 22007,
+// 22008 or 22009.
 func ReadMoment(s, format string) (m Moment, err error) {
 	t := templateReader{in: s, nodes: parseTemplate(format), strict: true}
 	if format != "" {
@@ -120,8 +120,8 @@ func (m *Moment) AppendJSON(dst []byte) []byte {
 	return AppendJSONTimestampTZ(dst, m.Stamp, FixedZone(int(-m.Zone)))
 }
 
-// Compare orders two moments; ok is false if they have no order. Where one has a zone and
-// the other none, that is the session's if style is given, else an error.
+// Compare orders two values. ok is false if they are not comparable. If only one has a time zone, the other gets the session's
+// if style is not nil; otherwise that is an error.
 func (m *Moment) Compare(n *Moment, style *Style) (order int, ok bool, err error) {
 	if m.Kind > n.Kind {
 		order, ok, err = n.Compare(m, style)

@@ -1,8 +1,8 @@
 package datetime
 
-// plain reads the form that dumps and drivers write, 2020-01-31 or 2020-01-31 12:34:56.789, with
-// +02, +05:30 or Z behind if zoned. T may replace the space. It means the same in every DateStyle. For any other form,
-// right or wrong, ok is false, and the decoder has to look.
+// plain is the fast path for the ISO format that dumps and drivers write: 2020-01-31 or 2020-01-31 12:34:56.789, followed by
+// +02, +05:30 or Z if zoned. T may replace the space. The format means the same in every DateStyle. For any other text, valid
+// or not, ok is false, and the general decoder must be used.
 func plain(s string, zoned bool) (f fields, ok bool) {
 	if len(s) < 10 || s[4] != '-' || s[7] != '-' {
 		return f, false

@@ -2,7 +2,7 @@ package datetime
 
 import "strings"
 
-// kind is what a keyword means; the values are bits of a field mask too.
+// kind is the meaning of a keyword. The values are also the bits of a field mask.
 type kind uint8
 
 const (
@@ -66,7 +66,7 @@ type token struct {
 	value int
 }
 
-// tokenLength is how many letters of a word count.
+// tokenLength is the number of significant letters in a keyword.
 const tokenLength = 10
 
 func lookup(m map[string]token, word string) (token, bool) {

@@ -1,15 +1,12 @@
-// Package datetime is PostgreSQL's date, time, timestamp and interval types:
-// their text forms, arithmetic, fields and templates.
+// Package datetime implements PostgreSQL's date, time, timestamp and interval types: input and output, arithmetic, field
+// extraction and formatting templates.
 //
-// It exists because Go's time package has neither PostgreSQL's range
-// (4714 BC to 294276 AD), nor its input grammar, nor its rules for gaps and
-// overlaps of local time; only the zone rules themselves come from Go's copy of
-// the IANA database.
+// Go's time package lacks PostgreSQL's range (4714 BC to 294276 AD), its input grammar, and its rules for gaps and overlaps in
+// local time. So only the zone rules come from Go's copy of the IANA database.
 //
-// Invariants: the calendar is proleptic Gregorian; year 0 inside is 1 BC
-// outside; zones inside TimeTZ and fields are seconds WEST of Greenwich as
-// PostgreSQL keeps them, while Zone answers seconds EAST; infinite values are
-// the extremes of their integer type and never enter arithmetic.
+// Invariants: the calendar is proleptic Gregorian, and the internal year 0 is 1 BC. Offsets in TimeTZ and in fields are seconds
+// WEST of Greenwich, as in PostgreSQL, while Zone returns seconds EAST. Infinite values are the extremes of their integer type,
+// and never enter arithmetic.
 package datetime
 
 import (
@@ -127,10 +124,10 @@ func (s *Style) now() Timestamp {
 	return s.Now()
 }
 
-// IsFinite tells whether d is not an infinity.
+// IsFinite reports whether d is not an infinity.
 func (d Date) IsFinite() bool { return d != DateInfinity && d != DateNegInfinity }
 
-// IsFinite tells whether t is not an infinity.
+// IsFinite reports whether t is not an infinity.
 func (t Timestamp) IsFinite() bool { return t != TimestampInfinity && t != TimestampNegInfinity }
 
 func (t Timestamp) valid() bool { return t >= minTimestamp && t < endTimestamp }

@@ -434,7 +434,7 @@ func (z *Zone) FromLocal(local int64) (east int) {
 	return after
 }
 
-// fixedOffset tells whether the zone has one offset for ever.
+// fixedOffset reports whether the zone has one offset for ever.
 func (z *Zone) fixedOffset() (east int, ok bool) {
 	if z.loc == nil {
 		return z.offset, true
