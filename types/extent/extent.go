@@ -1,13 +1,12 @@
-// Package extent says where values lie that have an extent: ranges on a line, boxes and
-// circles in a plane, networks among addresses. A gist index finds them by it.
+// Package extent computes the bounding intervals by which a GiST index finds values: ranges on a line, boxes and circles in a
+// plane, and networks in the address space.
 //
-// Each end of a value becomes a whole number of 64 bits, by a map that keeps the order: the first
-// bytes of the bound's key form (types/keycodec), or the bits of a float. So an extent is an
-// interval of such numbers for each dimension, and an operator of the type turns into what it
-// demands of their ends (Region). Ends that differ may become one number, so that a region has
-// more than the operator wants, never less; who searches asks the operator itself again.
+// Each bound is mapped to a 64-bit integer in a way that preserves order: by the first bytes of its key encoding
+// (types/keycodec), or by the bits of a float. An extent is thus an integer interval in each dimension, and an operator becomes
+// a condition on the interval's ends (Region). The mapping is lossy, so a region may match extra values but never misses one,
+// and the caller must recheck the operator.
 //
-// In the index an extent is kept by its size and its low corner:
+// The index key of an extent is its size class followed by its low corner:
 //
 //	00                       no extent: an empty range
 //	01                       without ends, or not to be measured (NaN)
@@ -17,9 +16,9 @@
 //	                         side, and the corner of a plane is in Z-order
 //	ff                       NULL
 //
-// Intervals of one size that reach into another begin within it, or at most that length before it.
-// So a search reads one stretch for each size that there is (a plane's a few), and what it reads in
-// vain is bounded by twice what it finds if lengths and places are even.
+// An interval of a given size class that overlaps the query begins within the query, or at most that size before it. So a
+// search scans one key range for each size class in use (a few in a plane). If lengths and positions are uniform, it reads at
+// most twice as many false matches as true ones.
 package extent
 
 import (
@@ -36,7 +35,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Space is what the values of a key are measured in.
+// Space defines how the values of a key map to extents.
 type Space struct {
 	dims  int
 	key   *types.Type
@@ -64,16 +63,17 @@ var classes = map[string]Class{}
 // RegisterClass is Register with more than a Box.
 func RegisterClass(function string, c Class) { classes[function] = c }
 
-// Register lets a gist operator class of an extension find values by where they lie. It is known by the symbol of its first
-// support function, which tells what is consistent; the strategies of its operators must be those that boxes have, and the
-// distances by which it orders no smaller than those in either of the two dimensions. It is for init functions.
+// Register registers an extension's GiST operator class, by the symbol of its first support function (consistent). Its
+// operators must have the strategy numbers of boxes, and its distances must be no smaller than the distance in either
+// dimension. Call it from an init function.
 func Register(function string, b Box) { RegisterClass(function, Class{Box: b}) }
 
-// Registered tells whether there is such a class.
+// Registered reports whether there is such a class.
 func Registered(function string) bool { return classes[function].Box != nil }
 
-// For is the space of a type whose values have extents, nil for others. class names the operator class if it is not the type's
-// default for gist, or the function by which that of an extension is registered. Networks have extents by classes of their own.
+// For returns the space of a type whose values have extents, and otherwise nil. class is the name of a non-default GiST
+// operator class, or the function under which an extension's class is registered. Network types have extents only with their
+// own classes.
 func For(t *types.Type, class string) *Space {
 	t = t.Root()
 	if c := classes[class]; c.Box != nil {
@@ -100,7 +100,7 @@ const (
 	null     = 0xff
 )
 
-// Extent is where a value lies.
+// Extent is the bounding interval of a value in each dimension.
 type Extent struct {
 	low, high    [2]uint64
 	empty        bool
@@ -212,8 +212,8 @@ func boxed(low, high geometry.Point) Extent {
 }
 
 const (
-	// tolerance is more than what geometric operators take for nothing, 1e-6, and what is lost in
-	// computing the ends of a circle whose numbers are below exact.
+	// tolerance exceeds the epsilon of the geometric operators, 1e-6, plus the rounding error in the bounds of a circle whose
+	// coordinates are below exact.
 	tolerance = 4e-6
 	exact     = 1e9
 )
@@ -235,7 +235,7 @@ func number(n uint64) float64 {
 	return math.Float64frombits(^n)
 }
 
-// size tells how long an extent is, on its longer side.
+// size returns the number of bits in the length of an extent's longer side.
 func (e *Extent) size() int {
 	return bits.Len64(max(e.high[0]-e.low[0], e.high[1]-e.low[1]))
 }

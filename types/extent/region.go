@@ -53,7 +53,7 @@ func (e ends) and(o ends) ends { return ends{max(e.from, o.from), min(e.to, o.to
 
 func (e ends) hull(o ends) ends { return ends{min(e.from, o.from), max(e.to, o.to)} }
 
-// Region is where extents may lie: between which numbers their low and their high ends are.
+// Region is a set of extents, given as bounds on their low and high ends.
 type Region struct {
 	low, high [2]ends
 	empty     bool // those without an extent count too
@@ -66,7 +66,7 @@ func Everywhere() Region {
 	return Region{low: [2]ends{all, all}, high: [2]ends{all, all}, empty: true}
 }
 
-// And is what lies in both regions.
+// And returns the intersection of two regions.
 func (r Region) And(o Region) Region {
 	for d := range r.low {
 		r.low[d], r.high[d] = r.low[d].and(o.low[d]), r.high[d].and(o.high[d])
@@ -75,11 +75,11 @@ func (r Region) And(o Region) Region {
 	return r
 }
 
-// Region is where the values lie for which an operator, by its strategy, is true with q on its right.
+// Region returns the region of the values for which the operator of a strategy may be true, with q as its right operand.
 func (s *Space) Region(strategy int, q Extent) Region {
 	r := Everywhere()
 	if q.empty {
-		// Everything contains it, and it lies in nothing that is not empty.
+		// Everything contains an empty value, and only an empty value is contained in it.
 		switch strategy {
 		case Contains:
 		case Within, Equal:
@@ -140,10 +140,10 @@ func (s *Space) Region(strategy int, q Extent) Region {
 	return r
 }
 
-// Nears tells whether Near is of use.
+// Nears reports whether the space supports Near.
 func (s *Space) Nears() bool { return s.class.Box != nil }
 
-// Near is where the values lie that are no farther than so from row i of v.
+// Near returns the region of the values within a distance of row i of v.
 func (s *Space) Near(v *vector.Vector, i int, within float64) Region {
 	low, high, ok := s.class.around(v.String(i), within)
 	if !ok {
@@ -182,7 +182,7 @@ func (s *Space) more(n uint64, slack float64) uint64 {
 // Stretch is the forms from one to another, both included with all that begins with them.
 type Stretch struct {
 	From, To []byte
-	// Of a plane's, the values lie in the rectangle x, y, and much else between its corners.
+	// In a plane, the values are in the rectangle x, y. The Z-order range between its corners has many others too.
 	plane, cut bool
 	x, y       ends
 }
@@ -199,10 +199,10 @@ func (s *Stretch) Cut() []Stretch {
 	return out
 }
 
-// Plane tells that the stretch has forms which are not of the region.
+// Plane reports whether the key range includes keys outside the region.
 func (s *Stretch) Plane() bool { return s.plane }
 
-// Has tells whether a form that lies within the stretch may be of the region.
+// Has reports whether a key within the range may belong to the region.
 func (s *Stretch) Has(form []byte) bool {
 	if !s.plane {
 		return true
@@ -211,10 +211,10 @@ func (s *Stretch) Has(form []byte) bool {
 	return s.x.has(x) && s.y.has(y)
 }
 
-// sizes are how many there are: from 0 to 64 bits.
+// sizes is the number of size classes, from 0 to 64 bits.
 const sizes = 65
 
-// Stretches are where the forms of the values in a region lie, in their order.
+// Stretches returns the key ranges that cover a region, in order.
 func (s *Space) Stretches(r Region) []Stretch {
 	out := make([]Stretch, 0, sizes+4)
 	one := func(b byte) { out = append(out, Stretch{From: []byte{b}, To: []byte{b}}) }
@@ -265,7 +265,7 @@ func (s *Space) Stretches(r Region) []Stretch {
 	return out
 }
 
-// disjoint sorts stretches of a plane in place. If any overlap, one around all takes their place.
+// disjoint sorts the key ranges of a plane in place. If any overlap, it replaces them by one that covers all.
 func disjoint(list []Stretch) []Stretch {
 	slices.SortFunc(list, func(a, b Stretch) int { return bytes.Compare(a.From, b.From) })
 	for i := 1; i < len(list); i++ {

@@ -5,7 +5,7 @@ import (
 	"math/bits"
 )
 
-// cuts is how often a rectangle is halved at most, to leave out what lies beside it in Z-order.
+// cuts is the maximum number of times that a rectangle is halved, to skip the parts of its Z-order range that are outside it.
 const cuts = 5
 
 // corner appends a point of the plane in Z-order: the bits of x and y by turns, x first.
@@ -23,7 +23,7 @@ func spread(n uint64) uint64 {
 	return (n | n<<1) & 0x5555555555555555
 }
 
-// between is what lies from one corner of a rectangle to the other in Z-order.
+// between returns the Z-order range from one corner of a rectangle to the other.
 func between(size byte, x, y ends) Stretch {
 	form := func(x, y uint64) []byte { return corner(append(make([]byte, 0, 17), size), x, y) }
 	return Stretch{From: form(x.from, y.from), To: form(x.to, y.to), plane: true, x: x, y: y}
@@ -39,8 +39,8 @@ func gather(n uint64) uint64 {
 	return (n | n>>16) & 0x00000000ffffffff
 }
 
-// cut appends stretches of Z-order that have a rectangle in them, in order. The rectangle is halved
-// where its corners first differ, since what lies between the halves is outside.
+// cut appends Z-order ranges that cover a rectangle, in order. It splits the rectangle at the first bit in which its corners
+// differ, since the keys between the halves are outside it.
 func cut(out []Stretch, size byte, x, y ends, times int) []Stretch {
 	dx, dy := x.from^x.to, y.from^y.to
 	n := max(bits.Len64(dx), bits.Len64(dy))
@@ -48,7 +48,7 @@ func cut(out []Stretch, size byte, x, y ends, times int) []Stretch {
 	if times == 0 || n == 0 || dx&full == full && dy&full == full && x.from&full == 0 && y.from&full == 0 {
 		return append(out, between(size, x, y))
 	}
-	// halves are up to and from the number whose n-th bit is the first to be 1.
+	// halves splits an interval at the number in which bit n first becomes 1.
 	halves := func(e ends) (a, b ends) {
 		middle := e.to &^ (uint64(1)<<(n-1) - 1)
 		return ends{e.from, middle - 1}, ends{middle, e.to}
