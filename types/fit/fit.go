@@ -1,5 +1,5 @@
-// Package fit brings values to the type of a key that is compared with them, as comparisons between like types do:
-// integers and floats of any width, dates and times.
+// Package fit converts a search value to the type of the key with which it is compared, preserving the result of the cross-type
+// comparison. It handles integers and floats of all widths, and dates and times.
 package fit
 
 import (
@@ -10,19 +10,19 @@ import (
 	"datapunk/types/vector"
 )
 
-// Where is how a value lies to those of a key's type.
+// Where is a value's position relative to the values of a key's type.
 type Where uint8
 
-// The places.
+// The positions.
 const (
 	Within   Where = iota
 	TooSmall       // before all of them
-	TooLarge       // behind all of them
-	Above          // just above the one that stands for it: no value lies between
+	TooLarge       // above all of them
+	Above          // just above the converted value, with no value in between
 	Below          // just below it
 )
 
-// Opposite is how it lies where the order is descending.
+// Opposite maps each position to that in descending order.
 var Opposite = [...]Where{Within, TooLarge, TooSmall, Below, Above}
 
 // To brings a value to the key's type, if it is of a like one. Dates and times are compared in a zone; a moment
@@ -125,7 +125,7 @@ func dated(v *vector.Vector, from, t *types.Type, zone *datetime.Zone, down bool
 		moment, err = local.ToUTC(zone)
 	case from == types.Timestamptz:
 		if shifts(zone, moment) {
-			const day = 24 * 60 * 60 * 1e6 // µs: no clock is moved by more
+			const day = 24 * 60 * 60 * 1e6 // in µs; no clock change is larger
 			if moment += day; down {
 				moment -= 2 * day
 			}
@@ -145,7 +145,7 @@ func dated(v *vector.Vector, from, t *types.Type, zone *datetime.Zone, down bool
 	return vector.Value(t, int32(day)), Within
 }
 
-// shifts tells whether a zone's clocks are moved near a moment, so that local times lie otherwise than moments do.
+// shifts reports whether a zone's offset changes near an instant, so that local times are ordered differently from instants.
 func shifts(zone *datetime.Zone, moment datetime.Timestamp) bool {
 	const epoch, day = 946684800, 24 * 60 * 60
 	at := int64(moment)/1e6 + epoch
@@ -158,8 +158,8 @@ func shifts(zone *datetime.Zone, moment datetime.Timestamp) bool {
 	return false
 }
 
-// finite is the place of a moment that the key's type has not got: behind the last one that it has, or before the first
-// one. Infinity lies beyond.
+// finite returns the position of an instant that is outside the key type's range: just after its last finite value, or just
+// before its first. Infinity is beyond that.
 func finite(t *types.Type, last bool) (*vector.Vector, Where) {
 	switch {
 	case t == types.Date && last:
