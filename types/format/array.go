@@ -27,7 +27,7 @@ type arrayItem struct {
 	quoted bool // quoted or escaped: never NULL
 }
 
-// arrayState is where the scanner of an array's text is.
+// arrayState is the state of the array literal scanner.
 type arrayState byte
 
 const (
@@ -128,7 +128,7 @@ func scanArray(s string, delim byte, compatLevel compat.Level) (items []arrayIte
 					dims = append(dims, array.Dim{Length: int32(lasts[k]), Lower: 1})
 					n *= lasts[k]
 				}
-				if n != len(items) { // some lie deeper than others
+				if n != len(items) { // the elements are at different depths
 					return nil, nil, badArray(s, unevenArray)
 				}
 				if shallowest < ndim && compat.StrictArrayInput.In(compatLevel) {
@@ -170,14 +170,14 @@ func scanArray(s string, delim byte, compatLevel compat.Level) (items []arrayIte
 
 // scanBounds reads [l:u]… = in front of an array.
 func scanBounds(text, s string) (dims []array.Dim, rest string, err error) {
-	// Digits and signs are one number, of which what C's atoi reads counts.
+	// A run of digits and signs is one number, which is read as C's atoi does.
 	number := func() (int32, bool) {
 		end := 0
 		for end < len(s) && (s[end] >= '0' && s[end] <= '9' || s[end] == '-' || s[end] == '+') {
 			end++
 		}
 		_, behind, _ := longPrefix(s[:end])
-		n, _ := strconv.ParseInt(s[:end-len(behind)], 10, 64) // the nearest there is
+		n, _ := strconv.ParseInt(s[:end-len(behind)], 10, 64) // saturates on overflow
 		s = s[end:]
 		return int32(n), end > 0
 	}
@@ -392,7 +392,7 @@ func insertQuotes(dst []byte, ctx *Context, start, escapes int, quote, slash byt
 	if n-start+escapes+2 > maxText {
 		panic(tooLong{n - start, escapes + 2})
 	}
-	if escapes >= budget.Large && ctx != nil && ctx.hasty { // a short value has doubled again and again
+	if escapes >= budget.Large && ctx != nil && ctx.hasty { // nested quoting has repeatedly doubled a short value
 		if err := cmp.Or(ctx.Interrupt(), budget.Check(int64(2*(n+escapes)))); err != nil {
 			panic(stopped{err})
 		}

@@ -418,10 +418,10 @@ func parseBinaryArray(ctx *Context, t *types.Type, mod int32, m *message, out *v
 	return nil
 }
 
-// otherBuiltin tells that binary data says it has another type than is wanted. Only the numbers of types that every server has
-// are believed: clients send arrays of a domain as those of its base.
+// otherBuiltin reports whether binary data declares a type other than the expected one. Only built-in OIDs are compared, since
+// clients send an array of a domain as an array of its base type.
 func otherBuiltin(said types.OID, want *types.Type) bool {
-	const numbered = 10000 // the first that servers give themselves
+	const numbered = 10000 // the first OID that is not fixed
 	return said != want.OID && said < numbered && want.OID < numbered
 }
 

@@ -1,22 +1,18 @@
-// Package format is PostgreSQL's text and binary form of every type: what a
-// client sees and sends, what COPY reads, and what a cast to and from text does.
+// Package format implements the text and binary I/O of every type, as PostgreSQL's input, output, receive and send functions
+// do. The wire protocol, COPY and casts through text use it.
 //
-// Output appends to a caller's buffer and does not allocate for the common
-// types. What depends on the session (DateStyle, TimeZone, bytea_output, the
-// names behind reg* types) comes in a Context; a nil one means the defaults.
+// Output appends to the caller's buffer, and does not allocate for the common types. A Context has the session's settings
+// (DateStyle, TimeZone, bytea_output) and resolves the names of reg* values. A nil Context means the defaults.
 //
-// Invariants: what AppendText writes, ParseText reads back to an equal value, and
-// so for the binary forms; text that was read is valid UTF-8 without NUL; a value
-// read under a type modifier obeys it (22001, 22003 otherwise).
+// Invariants: ParseText reads the output of AppendText back as an equal value, and likewise for the binary format. Parsed text
+// is valid UTF-8 without NUL. A value that is parsed with a type modifier conforms to it, or the input fails with 22001 or
+// 22003.
 //
-// How values lie in a types.Bytes vector: uuid is its 16 bytes; bit and varbit are
-// package bitstring's form; inet, cidr and macaddr are package network's, point and
-// its kin package geometry's; json and jsonpath are their text;
-// jsonb is package jsonb's form; char(n) is padded with blanks; name is at most 63
-// bytes; arrays, oidvector and int2vector (lower bound 0) are package array's
-// form, records are package record's, ranges and multiranges package ranges'. A
-// snapshot is as on the wire. A tid is block<<16|offset; oid, reg*, xid
-// and cid are unsigned numbers below 2^32.
+// Values in a types.Bytes vector are represented as follows. uuid is its 16 bytes. json and jsonpath are text. char(n) is
+// padded with blanks, and name has at most 63 bytes. A snapshot has its wire format. Bit strings, network addresses, geometric
+// types, jsonb, records, and ranges and multiranges are encoded by the packages bitstring, network, geometry, jsonb, record and
+// ranges. Arrays, including oidvector and int2vector (lower bound 0), are encoded by package array. Among the integers, a tid
+// is block<<16|offset, and oid, reg*, xid and cid are unsigned and below 2^32.
 package format
 
 import (
@@ -31,39 +27,41 @@ import (
 	"datapunk/types/vector"
 )
 
-// Context is the session's choices for input and output.
+// Context has the session settings that affect the input and output of values.
 type Context struct {
 	Datetime         *datetime.Style
 	Level            compat.Level
-	NoArrayNulls     bool            // array_nulls = off; it does not hold for Positions
+	NoArrayNulls     bool            // array_nulls = off; ignored with Positions
 	QuoteAll         bool            // quote_all_identifiers = on
 	ByteaEscape      bool            // bytea_output = escape
 	XMLDocument      bool            // xmloption = document
 	XMLHex           bool            // xmlbinary = hex
 	ExtraFloatDigits int             // below 1: rounded output with digits10+n digits
-	Locales          numeric.Locales // lc_numeric and lc_monetary; they do not hold for Positions
+	Locales          numeric.Locales // lc_numeric and lc_monetary; ignored with Positions
 	Names            Names
-	// Positions: values are written as expressions keep them, which outlast changes of their types. Those of enums are the
-	// positions of their labels, and rows begin with the numbers of their columns: 1.3.(a,b).
+	// Positions selects the format of constants in stored expressions, which survives changes to their types. An enum value is
+	// written as its label's position, and a row begins with its column numbers: 1.3.(a,b).
 	Positions bool
-	// Later, if not nil, gives what an enum or a composite type has become since, or nil. Texts are then written for that.
+	// Later, if not nil, returns the current version of an enum or composite type, or nil. Output is then written for that
+	// version.
 	Later func(*types.Type) *types.Type
-	// Lax is on while numbers with a wrong check digit are taken, as those of package ext/isn; nil is never.
+	// Lax is true while numbers with a wrong check digit are accepted, as the extension isn allows. nil means false.
 	Lax *atomic.Bool
-	// Client is the character set of texts within binary forms; nil is UTF8.
+	// Client is the encoding of text within binary formats. nil means UTF-8.
 	Client Charset
-	// Decode brings text of a character set to UTF8: binary xml says its own; nil knows no other.
+	// Decode converts text from the named encoding to UTF-8, for binary xml, which declares its own. If it is nil, only UTF-8
+	// is supported.
 	Decode func(set string, text []byte) ([]byte, error)
-	// Interrupt returns an error once the statement is to stop; nil is never.
+	// Interrupt returns an error once the statement is cancelled. It may be nil.
 	Interrupt func() error
-	// Notice tells the client something, from any goroutine; nil is nobody to tell.
+	// Notice sends a notice to the client, from any goroutine. It may be nil.
 	Notice func(*pgerr.Error)
-	// hasty: Text prints a value whose text may be long, and stops amid it once Interrupt says so.
+	// hasty is set while Text prints a value whose output may be long. Printing then checks Interrupt.
 	hasty bool
 }
 
-// Names resolves the names behind regclass and its kin, and user-defined types. A nil Names
-// knows PostgreSQL's own types, functions and operators only.
+// Names resolves the names of reg* values and user-defined types. With a nil Names, only built-in types, functions and
+// operators are known.
 type Names interface {
 	// RegIn finds the object a reg* text names; class is the reg type's name. The
 	// error is PostgreSQL's (42P01, 42883, 42704 …).
@@ -72,15 +70,15 @@ type Names interface {
 	RegOut(class string, oid types.OID) (text string, ok bool)
 	// TypeByOID finds the element and field types of arrays and records.
 	TypeByOID(types.OID) *types.Type
-	// CheckDomain tells whether rows of v, nulls too, satisfy a domain's constraints; the
-	// error is a *vector.RowError for the first that does not.
+	// CheckDomain checks rows of v, including nulls, against a domain's constraints. It returns a *vector.RowError for the
+	// first violation.
 	CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error
 }
 
 // defaults stands for a nil Context.
 var defaults = &Context{ExtraFloatDigits: 1}
 
-// Quoting is how names are spelled for the client.
+// Quoting returns the rules for quoting identifiers for the client.
 func (c *Context) Quoting() (q Quoting) {
 	if c != nil && c.QuoteAll {
 		q |= QuoteAll
@@ -99,7 +97,7 @@ func (c *Context) Money() *locale.Money {
 	return c.Locales.Monetary.Money()
 }
 
-// Copy is a context that keeps the settings which c has now.
+// Copy returns a copy of c that later changes to the settings do not affect.
 func (c *Context) Copy() *Context {
 	own := *c
 	if c.Datetime != nil {
@@ -109,7 +107,7 @@ func (c *Context) Copy() *Context {
 	return &own
 }
 
-// Stop is for who goes through the elements of a value, and has come to the k-th: now and then it asks Interrupt.
+// Stop is called for element k of a loop over a value's elements. At intervals it checks for cancellation.
 func (c *Context) Stop(k int) error {
 	const every = 1 << 8
 	if k%every != every-1 || c == nil || c.Interrupt == nil {
@@ -118,7 +116,7 @@ func (c *Context) Stop(k int) error {
 	return c.Interrupt()
 }
 
-// typeName is a type's name as errors have it: with its schema where that is needed.
+// typeName returns a type's name for error messages, with its schema if that is needed.
 func (c *Context) typeName(t *types.Type) string {
 	if c.Names != nil && types.Builtin(t.OID) == nil {
 		if name, ok := c.Names.RegOut("regtype", t.OID); ok {
@@ -128,7 +126,7 @@ func (c *Context) typeName(t *types.Type) string {
 	return TypeName(t, -1)
 }
 
-// later is the type for which a text of t is written.
+// later returns the version of t for which output is written.
 func (c *Context) later(t *types.Type) *types.Type {
 	if c.Later != nil {
 		if now := c.Later(t); now != nil {
@@ -145,7 +143,7 @@ func (c *Context) typeByOID(oid types.OID) *types.Type {
 	return c.Names.TypeByOID(oid)
 }
 
-// fieldType finds the type of a field of a row. Where no catalog is at hand, the row's own type knows it.
+// fieldType returns the type of a row's field by OID. Without a catalog, it searches the fields of the row's type.
 func (c *Context) fieldType(row *types.Type, oid types.OID) *types.Type {
 	if t := c.typeByOID(oid); t != nil {
 		return t

@@ -5,7 +5,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// CheckDomain tells whether row i of v, perhaps null, satisfies a domain's constraints.
+// CheckDomain checks row i of v, which may be null, against a domain's constraints.
 func CheckDomain(ctx *Context, t *types.Type, v *vector.Vector, i int) error {
 	err := CheckDomains(ctx, t, v, []int32{int32(i)})
 	if row, ok := err.(*vector.RowError); ok {
@@ -14,8 +14,7 @@ func CheckDomain(ctx *Context, t *types.Type, v *vector.Vector, i int) error {
 	return err
 }
 
-// CheckDomains is CheckDomain for many rows: the error is a *vector.RowError for the first
-// that does not satisfy them.
+// CheckDomains is like CheckDomain for several rows. It returns a *vector.RowError for the first violation.
 func CheckDomains(ctx *Context, t *types.Type, v *vector.Vector, sel []int32) error {
 	if ctx == nil || ctx.Names == nil {
 		return nil

@@ -50,7 +50,7 @@ func parseLabel(ctx *Context, t *types.Type, text string, out *vector.Vector, i 
 	return nil
 }
 
-// Usable tells whether a label may be used yet.
+// Usable returns an error for an enum label that the current transaction has added.
 func Usable(ctx *Context, t *types.Type, l *types.Label) error {
 	if !l.New {
 		return nil

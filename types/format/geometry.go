@@ -7,7 +7,7 @@ import (
 	"datapunk/types/geometry"
 )
 
-// geometric tells point and its kin.
+// geometric reports whether t is a geometric type.
 func geometric(t *types.Type) bool { return t.Category == 'G' }
 
 // leadingFloat reads the number that s begins with.
@@ -20,7 +20,7 @@ func leadingFloat(s string) (f float64, rest string, err error) {
 	if f, err = ParseFloat(s[:end], 64, "double precision"); err == nil && f == f { // (…) may belong to a NaN
 		return f, s[end:], nil
 	}
-	// Anything may stand behind a number.
+	// Any text may follow the number.
 	if end = len(leadingNumber.FindString(s)); end == 0 {
 		return 0, s, geometry.ErrSyntax
 	}

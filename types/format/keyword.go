@@ -66,7 +66,7 @@ func QuoteIdent(name string) string {
 	return QuoteNeeded.Ident(name)
 }
 
-// Ident spells a name (quote_ident).
+// Ident quotes a name if it needs it (quote_ident).
 func (q Quoting) Ident(name string) string {
 	safe := name != "" && q&QuoteAll == 0
 	for i := 0; i < len(name) && safe; i++ {
@@ -85,7 +85,7 @@ func (q Quoting) Ident(name string) string {
 	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 }
 
-// NamesSetting tells the settings whose values are lists of names, of which each is quoted as a name is.
+// NamesSetting reports whether a setting's value is a list of names that are quoted like identifiers.
 func NamesSetting(name string) bool {
 	switch strings.ToLower(name) {
 	case "search_path", "temp_tablespaces", "local_preload_libraries", "session_preload_libraries", "shared_preload_libraries", "unix_socket_directories":
@@ -103,7 +103,7 @@ func QuoteLiteral(s string) string {
 	return prefix + "'" + strings.ReplaceAll(s, "'", "''") + "'"
 }
 
-// SplitNames takes a list of names apart, as search_path has them: with commas between, and in quotes or folded to lower case.
+// SplitNames splits a comma-separated list of identifiers, such as search_path. Unquoted ones are folded to lower case.
 func SplitNames(list string) []string {
 	var out []string
 	for i := 0; i < len(list); {

@@ -7,8 +7,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// Literal writes a value as a constant of SQL. Alone says that it is read as one of its type, as 5 and 1.5 are; any other
-// is in quotes, and has to be told its type.
+// Literal formats a value as a SQL constant. alone reports that it has the right type without a cast, as 5 and 1.5 do. Any
+// other constant is quoted, and needs a cast.
 func Literal(f *Context, t *types.Type, v *vector.Vector, i int) (text string, alone bool) {
 	text = string(AppendText(nil, f, v, i))
 	switch t {
@@ -16,7 +16,7 @@ func Literal(f *Context, t *types.Type, v *vector.Vector, i int) (text string, a
 		return map[string]string{"t": "true", "f": "false"}[text], true
 	case types.Int4:
 		alone = text[0] != '-'
-	case types.NumericType: // without a point it were an integer
+	case types.NumericType: // without a decimal point it would be an integer
 		alone = strings.Trim(text, "0123456789.") == "" && strings.Contains(text, ".")
 	}
 	if !alone {

@@ -9,8 +9,8 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// ParseMoney reads an amount in the currency's smallest unit. It is summed up below zero, where there is room for
-// one more.
+// ParseMoney parses an amount, and returns it in the currency's smallest unit. It accumulates a negative number, since the
+// negative range is one larger.
 func ParseMoney(text string, m *locale.Money) (int64, error) {
 	outside := func() *pgerr.Error {
 		return pgerr.Newf(pgerr.NumericValueOutOfRange, "value \"%s\" is out of range for type money", text)

@@ -42,7 +42,7 @@ func ParseInt(text string, bits int, name string) (int64, error) {
 			break
 		}
 		if n > tenth || n*10+uint64(c) > limit {
-			return 0, outOfRange() // whatever comes behind
+			return 0, outOfRange() // regardless of what follows
 		}
 		n = n*10 + uint64(c)
 	}
@@ -75,7 +75,7 @@ func ParseFloat(text string, bits int, name string) (float64, error) {
 		}
 		return pgerr.Newf(pgerr.NumericValueOutOfRange, "\"%s\" is out of range for type %s", number, name)
 	}
-	// Of a text that is more than a number the number's own fault counts.
+	// If junk follows a number, a range error in the number takes precedence.
 	junk := func() error {
 		if head := leadingNumber.FindString(s); head != "" && head != s {
 			if _, err := ParseFloat(head, bits, name); err != nil {
@@ -84,7 +84,7 @@ func ParseFloat(text string, bits int, name string) (float64, error) {
 		}
 		return syntax(name, text)
 	}
-	if strings.IndexByte(s, '_') >= 0 { // which Go takes in numbers
+	if strings.IndexByte(s, '_') >= 0 { // Go accepts underscores in numbers
 		return 0, junk()
 	}
 	f, err := strconv.ParseFloat(s, bits)
@@ -119,7 +119,7 @@ func ParseFloat(text string, bits int, name string) (float64, error) {
 	return f, nil
 }
 
-// leadingNumber is what C's strtod reads of a text that is more than a number.
+// leadingNumber matches the prefix of a text that C's strtod would read.
 var leadingNumber = regexp.MustCompile(`^(?i)[+-]?(0x([0-9a-f]+\.?[0-9a-f]*|\.[0-9a-f]+)(p[+-]?[0-9]+)?|([0-9]+\.?[0-9]*|\.[0-9]+)(e[+-]?[0-9]+)?|inf(inity)?|nan(\([0-9a-z]*\))?)`)
 
 var nan = regexp.MustCompile(`^(?i)[+-]?nan(\([0-9a-z]*\))?$`)
@@ -179,8 +179,8 @@ func AppendFloat(dst []byte, f float64, bits, digits int) []byte {
 	return append(trimZeros(dst[:mark], start), tail...)
 }
 
-// tied tells whether a float may lie half-way between two decimals of the length that it needs. PostgreSQL then
-// prints the even one, strconv the greater one. Only floats with few digits do: m / 2^j has as many as m * 5^j.
+// tied reports whether a float may be halfway between two shortest decimals. PostgreSQL then prints the even one, and strconv
+// the greater one. That needs a short exact expansion: m / 2^j has as many digits as m * 5^j.
 func tied(f float64) bool {
 	const mantissa = 52
 	b := math.Float64bits(f)
@@ -190,8 +190,8 @@ func tied(f float64) bool {
 	return j > 0 && bits.Len64(m>>zeros)+j*7/3 <= 62
 }
 
-// edged tells whether a decimal may be as short as those that PostgreSQL prints and lie half-way to the next float.
-// Those between large whole numbers do.
+// edged reports whether the shortest decimal may be exactly halfway to the next float, which happens for large integers.
+// PostgreSQL does not print such a decimal.
 func edged(f float64, width int) bool {
 	f = math.Abs(f)
 	if width == 32 {
@@ -200,7 +200,7 @@ func edged(f float64, width int) bool {
 	return f >= 1<<53 && f < 1e41 && math.Float64bits(f)&1 == 0
 }
 
-// settled is the decimal that PostgreSQL prints for a float that is tied or edged, of which strconv's is given.
+// settled corrects strconv's text for a tied or edged float to the decimal that PostgreSQL prints.
 func settled(f float64, text string, bits int) string {
 	reads := func(text string) bool {
 		g, err := strconv.ParseFloat(text, bits)
@@ -220,7 +220,7 @@ func settled(f float64, text string, bits int) string {
 	return text
 }
 
-// halfway tells whether a decimal lies just between a large float and the next one.
+// halfway reports whether a decimal is exactly halfway between a large float and its neighbor.
 func halfway(f float64, text string, bits int) bool {
 	const enough = 256
 	near, _, err := big.ParseFloat(text, 10, enough, big.ToNearestEven)

@@ -15,7 +15,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// IsReg tells regclass and its kin.
+// IsReg reports whether t is an OID alias type, such as regclass.
 func IsReg(t *types.Type) bool {
 	switch t.OID {
 	case types.OIDRegproc, types.OIDRegprocedure, types.OIDRegoper, types.OIDRegoperator, types.OIDRegclass,
@@ -26,7 +26,7 @@ func IsReg(t *types.Type) bool {
 	return false
 }
 
-// parseOID reads the types that are numbers in 64 bits; done is false for others.
+// parseOID parses the identifier types that are stored as int64, such as oid, xid and tid. done is false for other types.
 func parseOID(ctx *Context, t *types.Type, text string) (n int64, done bool, err error) {
 	switch t.OID {
 	case types.OIDOid:
@@ -78,8 +78,8 @@ func parseOIDAt(level compat.Level, text string) (int64, error) {
 	return int64(uint32(n)), nil
 }
 
-// longPrefix reads the decimal number at the head of a text as C's strtoul does; without one it is 0, and all
-// is rest. A number that has no room in 64 bits is over.
+// longPrefix parses a leading decimal number as C's strtoul does. If there is none, n is 0 and rest is the whole text. over
+// reports an overflow of 64 bits.
 func longPrefix(text string) (n int64, rest string, over bool) {
 	s := trimLeft(text)
 	negative := strings.HasPrefix(s, "-")
@@ -164,7 +164,7 @@ func parseXID(level compat.Level, t *types.Type, text string) (int64, error) {
 }
 
 func parseTid(text string) (int64, error) {
-	// What stands before the numbers and behind them does not count.
+	// Text before and after the numbers is ignored.
 	var numbers []string
 	for i := 0; i < len(text) && text[i] != ')' && len(numbers) < 2; i++ {
 		if text[i] == ',' || text[i] == '(' && numbers == nil {
@@ -176,7 +176,7 @@ func parseTid(text string) (int64, error) {
 	}
 	block, behind, over := longPrefix(numbers[0])
 	offset, end, wide := longPrefix(numbers[1])
-	// a negative block counts from the end of their range
+	// A negative block number wraps around.
 	if over || wide || !strings.HasPrefix(behind, ",") || !strings.HasPrefix(end, ")") ||
 		block < math.MinInt32 || block > math.MaxUint32 || offset < 0 || offset > math.MaxUint16 {
 		return 0, syntax("tid", text)
@@ -249,7 +249,7 @@ func namedType(text string) *types.Type {
 	return nil
 }
 
-// appendOID appends the types that are numbers in 64 bits.
+// appendOID appends the text of an identifier type that is stored as int64.
 func appendOID(dst []byte, ctx *Context, t *types.Type, n int64) []byte {
 	switch t.OID {
 	case types.OIDTid:

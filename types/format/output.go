@@ -22,17 +22,18 @@ import (
 // maxText is the longest text of a value, in bytes.
 const maxText = 1<<30 - 1
 
-// tooLong is the panic of a text that outgrows maxText. Rows and arrays within each other quote the quotes of the
-// inner ones, so that each level may double the text.
+// tooLong is the panic value for output that exceeds maxText. Nested rows and arrays escape the quotes of the inner levels, so
+// each level may double the text.
 type tooLong struct{ have, more int }
 
-// stopped is the panic of a text whose statement is to stop, or for which there is no memory.
+// stopped is the panic value for output that is cancelled or runs out of memory.
 type stopped struct{ why error }
 
-// mayGrowLong is from how many bytes on a value may have the levels that make its text long.
+// mayGrowLong is the size in bytes from which a value may be nested deeply enough to have a long text.
 const mayGrowLong = 256
 
-// Text is AppendText for any value that users made: 54000 if its text is too long, 53200 if there is no memory for it.
+// Text is like AppendText, but safe for values of any size. It fails with 54000 if the text is too long, and with 53200 if
+// there is not enough memory.
 func Text(dst []byte, ctx *Context, v *vector.Vector, i int) (out []byte, err error) {
 	if v.Phys() == types.Bytes {
 		if dst, err = reserve(dst, v, i); err != nil {

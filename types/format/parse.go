@@ -219,7 +219,7 @@ func ParseText(ctx *Context, t *types.Type, mod int32, text string, out *vector.
 	return pgerr.Unsupported("type %s", TypeName(t, -1))
 }
 
-// CheckText tells whether text may be stored: valid UTF-8 without NUL (22021).
+// CheckText returns an error (22021) unless text is valid UTF-8 without NUL.
 func CheckText[T string | []byte](text T) error {
 	const ones = 0x0101010101010101
 	i := 0
@@ -238,7 +238,7 @@ func CheckText[T string | []byte](text T) error {
 	return nil
 }
 
-// checkText names the bytes as PostgreSQL does: as many as the first of them promises.
+// checkText is the slow path. Like PostgreSQL's, its error shows as many bytes as the lead byte announces.
 func checkText[T string | []byte](text T) error {
 	for i := 0; i < len(text); {
 		c := text[i]

@@ -7,7 +7,7 @@ import (
 	"datapunk/types"
 )
 
-// Texts within binary forms are in the client's character set, as all other text on the wire is. xml alone says its own.
+// Text within a binary format is in the client encoding, like all other text on the wire. Only xml declares its own encoding.
 
 // Charset converts between UTF8 and another character set.
 type Charset interface {
@@ -15,8 +15,8 @@ type Charset interface {
 	Decode(text []byte) ([]byte, error)
 }
 
-// recoded is a binary form with its texts converted. Those of elements, fields and bounds are left to their own types. What is
-// malformed stays, for the reader to refuse it.
+// recoded converts the text within a binary value. Elements, fields and bounds are converted by their own types. Malformed
+// input is left unchanged, for the parser to reject.
 func recoded(t *types.Type, wire []byte, convert func([]byte) ([]byte, error)) ([]byte, error) {
 	if t.Form != nil {
 		if t.Form.Recode == nil {
@@ -27,7 +27,7 @@ func recoded(t *types.Type, wire []byte, convert func([]byte) ([]byte, error)) (
 	switch t.OID {
 	case types.OIDText, types.OIDVarchar, types.OIDBPChar, types.OIDName, types.OIDUnknown, types.OIDCstring, types.OIDRefcursor,
 		types.OIDPgNodeTree, types.OIDJSON, types.OIDJSONB, types.OIDJsonpath:
-		return convert(wire) // the number of a version is ASCII
+		return convert(wire) // the version byte is ASCII
 	case types.OIDTsvector:
 		return recodedWords(wire, convert, func([]byte) (int, bool) { return 0, true }, placesSize)
 	case types.OIDTsquery:
@@ -39,7 +39,8 @@ func recoded(t *types.Type, wire []byte, convert func([]byte) ([]byte, error)) (
 	return wire, nil
 }
 
-// recodedWords converts the items behind a count. Each has a head, and may have a word that ends with a zero byte, and a tail.
+// recodedWords converts a list of items that follows a count. Each item has a head, optionally followed by a NUL-terminated
+// word and a tail.
 func recodedWords(wire []byte, convert func([]byte) ([]byte, error), head func([]byte) (size int, word bool), tail func([]byte) int) ([]byte, error) {
 	var out []byte
 	pass := func(n int) {
@@ -65,7 +66,7 @@ func recodedWords(wire []byte, convert func([]byte) ([]byte, error), head func([
 	return append(out, wire...), nil
 }
 
-// placesSize is that of the places of a document's word, with their count.
+// placesSize returns the size of a tsvector lexeme's positions, including their count.
 func placesSize(wire []byte) int {
 	if len(wire) < 2 {
 		return 0
@@ -73,7 +74,7 @@ func placesSize(wire []byte) int {
 	return 2 + 2*int(binary.BigEndian.Uint16(wire))
 }
 
-// queryHead tells how a node of a query begins.
+// queryHead returns the header size of a tsquery node, and whether a word follows.
 func queryHead(wire []byte) (size int, word bool) {
 	const operand, phrase = 1, 4
 	switch {

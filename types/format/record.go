@@ -29,7 +29,7 @@ func parseRecord(ctx *Context, t *types.Type, text string, out *vector.Vector, i
 	if places != nil {
 		count = len(places)
 		for k := range cols {
-			if !slices.Contains(places, k) { // it came later
+			if !slices.Contains(places, k) { // the column was added later
 				cols[k].SetNull(0)
 			}
 		}
@@ -81,7 +81,8 @@ func appendNumbers(dst []byte, t *types.Type) []byte {
 	return dst
 }
 
-// fieldPlaces reads those numbers, if a text has them, and tells which field each is today: -1 for one that was dropped.
+// fieldPlaces parses those column numbers, if the text has them, and returns each one's current field index, or -1 if it was
+// dropped.
 func fieldPlaces(ctx *Context, t *types.Type, text string) (places []int, rest string) {
 	for ctx.Positions {
 		digits, after, _ := strings.Cut(text, ".")
@@ -94,7 +95,7 @@ func fieldPlaces(ctx *Context, t *types.Type, text string) (places []int, rest s
 	return places, text
 }
 
-// laterFields are the fields of a row of t as a later state of that type has them. One that was added is nil.
+// laterFields rearranges the fields of a row of t for a later version of that type. An added field is nil.
 func laterFields(fields []*vector.Vector, t, later *types.Type) []*vector.Vector {
 	out := make([]*vector.Vector, len(later.Fields))
 	for k, now := range later.Fields {

@@ -25,7 +25,7 @@ func parseSearch(ctx *Context, t *types.Type, text string, out *vector.Vector, i
 	return nil
 }
 
-// Tell passes a notice on, if there is one and somebody hears it.
+// Tell sends a notice to the client. The notice and c may be nil.
 func (c *Context) Tell(notice *pgerr.Error) {
 	if notice != nil && c != nil && c.Notice != nil {
 		c.Notice(notice)

@@ -10,8 +10,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// Snapshot is a pg_snapshot or txid_snapshot: all transactions below Min are over, and of the
-// others below Next those that are not in Running, which is in order.
+// Snapshot is a pg_snapshot or txid_snapshot. A transaction has ended if its ID is below Min, or below Next and not in Running,
+// which is sorted.
 type Snapshot struct {
 	Min, Next uint64
 	Running   []uint64
@@ -24,7 +24,7 @@ func isSnapshot(t *types.Type) bool {
 	return t.OID == types.OIDPgSnapshot || t.OID == types.OIDTxidSnapshot
 }
 
-// AppendSnapshot appends the form in a vector, which is that on the wire.
+// AppendSnapshot appends a snapshot in its wire format, which vectors use too.
 func AppendSnapshot(dst []byte, s Snapshot) []byte {
 	big := binary.BigEndian
 	dst = big.AppendUint64(big.AppendUint64(big.AppendUint32(dst, uint32(len(s.Running))), s.Min), s.Next)
@@ -47,7 +47,7 @@ func DecodeSnapshot(b []byte) Snapshot {
 
 func (s *Snapshot) valid() bool { return uint32(s.Min) != 0 && uint32(s.Next) != 0 && s.Min <= s.Next }
 
-// add appends a running transaction, once; the first that is there is not below Min.
+// add appends a running transaction unless it is a duplicate. It reports whether the IDs still ascend from Min.
 func (s *Snapshot) add(x uint64) (inOrder bool) {
 	last := s.Min
 	if n := len(s.Running); n > 0 {
@@ -84,8 +84,8 @@ func parseSnapshot(t *types.Type, text string, out *vector.Vector, i int) error 
 	return nil
 }
 
-// leadingUint reads the decimal number at the head of a text as C's strtoull does: the greatest
-// stands for one that is too great, and what is no number is 0 and no length.
+// leadingUint parses a leading decimal number as C's strtoull does. It saturates on overflow, and returns 0, 0 if there is no
+// number.
 func leadingUint(text string) (n uint64, length int) {
 	s := strings.TrimLeft(text, " \t\n\v\f\r")
 	negative := strings.HasPrefix(s, "-")

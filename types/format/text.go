@@ -24,10 +24,10 @@ func ClipName(s string) string {
 	return s[:n]
 }
 
-// header is what a length modifier counts besides characters.
+// header is the offset that a length modifier adds to the number of characters (VARHDRSZ).
 const header = 4
 
-// Offset is where the first n characters of s end.
+// Offset returns the byte offset at which the first n characters of s end.
 func Offset(s string, n int) int {
 	if len(s) <= n {
 		return len(s)
@@ -201,7 +201,7 @@ func AppendUUID(dst, b []byte) []byte {
 
 const hexDigits = "0123456789abcdef"
 
-// AppendChar appends the text of a "char": a byte of a longer character as a backslash and three octal digits.
+// AppendChar appends the text of a "char". A non-ASCII byte is written as a backslash and three octal digits.
 func AppendChar(dst []byte, c byte) []byte {
 	switch {
 	case c == 0:
@@ -212,7 +212,7 @@ func AppendChar(dst []byte, c byte) []byte {
 	return append(dst, c)
 }
 
-// ParseChar reads a "char", which is the first byte of a text that is not such digits.
+// ParseChar parses a "char": an octal escape, or else the first byte of the text.
 func ParseChar(text string) byte {
 	if text == "" {
 		return 0

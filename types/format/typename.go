@@ -21,7 +21,7 @@ var sqlNames = map[types.OID]string{
 // (-1 none), or the quoted name of a user's type without schema.
 func TypeName(t *types.Type, mod int32) string { return QuoteNeeded.TypeName(t, mod) }
 
-// TypeName is the function of that name with this quoting. The names that SQL has for types are never in quotes.
+// TypeName is like the function TypeName, with this quoting. SQL-standard type names are never quoted.
 func (q Quoting) TypeName(t *types.Type, mod int32) string {
 	if t == nil {
 		return "-"
@@ -50,8 +50,8 @@ func (q Quoting) TypeName(t *types.Type, mod int32) string {
 	return string(AppendMod([]byte(name), t, mod))
 }
 
-// ColumnTypeName is format_type with a modifier given: where none (-1) is not the
-// same as none written, it says so.
+// ColumnTypeName is format_type with an explicit modifier. For modifier -1 it avoids names that imply a length, such as
+// character and bit.
 func (q Quoting) ColumnTypeName(t *types.Type, mod int32) string {
 	if mod < 0 && t != nil {
 		switch t.OID {

@@ -12,7 +12,7 @@ import (
 // maxLength is the longest varchar(n) and char(n).
 const maxLength = 10 << 20
 
-// maxPrecision is the most digits of a second.
+// maxPrecision is the maximum number of fractional digits in seconds.
 const maxPrecision = 6
 
 // ParseMod turns the arguments of a type name into its modifier, as the type's
@@ -71,7 +71,7 @@ func ParseMod(t *types.Type, args []string) (int32, error) {
 	return -1, Modifiable(t)
 }
 
-// Modifiable refuses a type that has no modifiers.
+// Modifiable returns an error for a type that takes no modifier.
 func Modifiable(t *types.Type) error {
 	if t.IsArray() {
 		t = t.Elem
@@ -82,7 +82,8 @@ func Modifiable(t *types.Type) error {
 	return pgerr.Newf(pgerr.SyntaxError, "type modifier is not allowed for type \"%s\"", t.Name)
 }
 
-// ReducedPrecision names a type of times that was asked for more digits than there are, else "".
+// ReducedPrecision returns the name of a time type, for a warning, if the requested precision exceeds the maximum. Otherwise it
+// returns "".
 func ReducedPrecision(t *types.Type, args []string) string {
 	if t.IsArray() {
 		t = t.Elem

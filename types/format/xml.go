@@ -34,7 +34,7 @@ func parseBinaryXML(ctx *Context, b []byte, out *vector.Vector, i int) error {
 	return parseXML(ctx, string(b), out, i)
 }
 
-// Warn tells the client what is odd about a text that was read.
+// Warn sends a warning about an input value to the client.
 func (c *Context) Warn(message string) {
 	if c != nil && c.Notice != nil {
 		w := pgerr.New(pgerr.Warning, message)
@@ -43,8 +43,8 @@ func (c *Context) Warn(message string) {
 	}
 }
 
-// AppendXML appends a value as XML has it: numbers, dates and truth values as XML Schema does, arrays as elements. With escape
-// what would be markup in it is none.
+// AppendXML appends a value as XML content. Numbers, dates and booleans follow XML Schema, and arrays become elements. If
+// escape is set, markup characters are escaped.
 func AppendXML(dst []byte, ctx *Context, v *vector.Vector, i int, escape bool) ([]byte, error) {
 	if ctx == nil {
 		ctx = defaults
@@ -121,7 +121,7 @@ func appendXMLArray(dst []byte, ctx *Context, t *types.Type, b []byte) ([]byte, 
 	return dst, nil
 }
 
-// appendBase64 has lines of at most 72 characters.
+// appendBase64 appends base64 in lines of at most 72 characters.
 func appendBase64(dst, b []byte) []byte {
 	const line = 72 / 4 * 3
 	for len(b) > line {
