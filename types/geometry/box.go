@@ -8,12 +8,12 @@ func (c *Calc) Area(b Box) float64   { return c.mul(c.Width(b), c.Height(b)) }
 // Center is a box's.
 func (c *Calc) Center(b Box) Point { return c.Middle(b.High, b.Low) }
 
-// Overlaps tells whether two boxes share a point.
+// Overlaps reports whether two boxes share a point.
 func (b Box) Overlaps(d Box) bool {
 	return le(b.Low.X, d.High.X) && le(d.Low.X, b.High.X) && le(b.Low.Y, d.High.Y) && le(d.Low.Y, b.High.Y)
 }
 
-// Contains tells whether d lies in b, and Has whether a point does.
+// Contains reports whether d lies in b, and Has whether a point does.
 func (b Box) Contains(d Box) bool {
 	return le(d.High.X, b.High.X) && le(b.Low.X, d.Low.X) && le(d.High.Y, b.High.Y) && le(b.Low.Y, d.Low.Y)
 }
@@ -21,7 +21,7 @@ func (b Box) Has(p Point) bool {
 	return b.High.X >= p.X && b.Low.X <= p.X && b.High.Y >= p.Y && b.Low.Y <= p.Y
 }
 
-// LeftOf and its kin say how boxes lie; the Over ones that b does not reach beyond d.
+// LeftOf and the following methods compare the positions of boxes. The Over variants report that b does not extend beyond d.
 func (b Box) LeftOf(d Box) bool    { return lt(b.High.X, d.Low.X) }
 func (b Box) Below(d Box) bool     { return lt(b.High.Y, d.Low.Y) }
 func (b Box) BelowOrAt(d Box) bool { return le(b.High.Y, d.Low.Y) }
@@ -30,7 +30,7 @@ func (b Box) OverRight(d Box) bool { return le(d.Low.X, b.Low.X) }
 func (b Box) OverBelow(d Box) bool { return le(b.High.Y, d.High.Y) }
 func (b Box) OverAbove(d Box) bool { return le(d.Low.Y, b.Low.Y) }
 
-// Union is the smallest box around two, and Intersection what they share if they overlap.
+// Union returns the bounding box of two boxes, and Intersection their common part if they overlap.
 func (b Box) Union(d Box) Box {
 	return Box{Point{greatest(b.High.X, d.High.X), greatest(b.High.Y, d.High.Y)}, Point{least(b.Low.X, d.Low.X), least(b.Low.Y, d.Low.Y)}}
 }
@@ -44,7 +44,7 @@ func (b Box) edges() [4]Lseg {
 	return [4]Lseg{{b.Low, left}, {b.High, left}, {b.Low, right}, {b.High, right}}
 }
 
-// CrossesLine tells whether a line meets a box's sides.
+// CrossesLine reports whether a line meets a box's sides.
 func (c *Calc) CrossesLine(l Line, b Box) bool {
 	left, right := Point{b.Low.X, b.High.Y}, Point{b.High.X, b.Low.Y}
 	for _, edge := range []Lseg{{b.Low, left}, {b.High, left}, {b.High, right}, {b.Low, right}} {
@@ -73,8 +73,7 @@ func nearestEdge(b Box, f func(Lseg) (Point, float64)) (Point, float64) {
 	return p, d
 }
 
-// CrossBox tells whether a segment and a box share a point, and gives the segment's
-// nearest to the box's centre.
+// CrossBox reports whether a segment and a box share a point, and returns the segment's point nearest to the box's center.
 func (c *Calc) CrossBox(s Lseg, b Box) (p Point, ok bool) {
 	if !NewBox(s[0], s[1]).Overlaps(b) {
 		return p, false

@@ -7,8 +7,8 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// Calc computes with floats as PostgreSQL does, which has errors where Go has infinity,
-// zero or NaN. The first stays in Err, and what is computed after it means nothing.
+// Calc does floating-point arithmetic as PostgreSQL does, which raises errors where Go yields infinity, zero or NaN. Err keeps
+// the first error, and later results are meaningless.
 type Calc struct{ Err error }
 
 func (c *Calc) fail(code pgerr.Code, message string) {
@@ -87,7 +87,7 @@ func (c *Calc) hypot(x, y float64) float64 {
 	return r
 }
 
-// epsilon is how far apart numbers may lie that count as equal.
+// epsilon is the tolerance within which numbers count as equal.
 const epsilon = 1e-6
 
 func zero(a float64) bool  { return math.Abs(a) <= epsilon }

@@ -6,7 +6,7 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// Same tells whether two circles are one.
+// Same reports whether two circles are equal.
 func (a Circle) Same(b Circle) bool {
 	return (isNaN(a.Radius) && isNaN(b.Radius) || eq(a.Radius, b.Radius)) && a.Center.Equal(b.Center)
 }
@@ -17,10 +17,10 @@ func (c *Calc) reach(a Circle) Box {
 	return Box{Point{c.add(a.Center.X, r), c.add(a.Center.Y, r)}, Point{c.sub(a.Center.X, r), c.sub(a.Center.Y, r)}}
 }
 
-// Reaches compares how far two circles reach, by what boxes have for that.
+// Reaches compares the bounding boxes of two circles by f.
 func (c *Calc) Reaches(a, b Circle, f func(a, b Box) bool) bool { return f(c.reach(a), c.reach(b)) }
 
-// CirclesOverlap tells whether two circles share a point, and CircleContains whether b lies
+// CirclesOverlap reports whether two circles share a point, and CircleContains whether b lies
 // in a.
 func (c *Calc) CirclesOverlap(a, b Circle) bool {
 	return le(c.Distance(a.Center, b.Center), c.add(a.Radius, b.Radius))
@@ -29,7 +29,7 @@ func (c *Calc) CircleContains(a, b Circle) bool {
 	return le(c.Distance(a.Center, b.Center), c.sub(a.Radius, b.Radius))
 }
 
-// CircleHas tells whether a point lies in a circle.
+// CircleHas reports whether a point lies in a circle.
 func (c *Calc) CircleHas(a Circle, p Point) bool { return c.Distance(a.Center, p) <= a.Radius }
 
 // CircleArea and Diameter measure a circle.

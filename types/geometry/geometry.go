@@ -1,8 +1,8 @@
-// Package geometry is the values of point, lseg, path, box, polygon, line and circle.
+// Package geometry implements the values of point, lseg, path, box, polygon, line and circle.
 //
-// In vectors and on disk they are as on the wire: their floats, big-endian; a path and a
-// polygon with the number of points before them, a path with a byte before that which is 1
-// if it is closed. None of them has an order, so none is a key.
+// In vectors and on disk they have their wire format, a sequence of big-endian floats. A path or polygon begins with its number
+// of points, and a path has a byte before that which is 1 if it is closed. None of these types has an order, so none can be a
+// B-tree key.
 package geometry
 
 import (
@@ -10,7 +10,7 @@ import (
 	"math"
 )
 
-// Point is a place in the plane.
+// Point is a point in the plane.
 type Point struct{ X, Y float64 }
 
 // Lseg is a line between two points.
@@ -34,7 +34,7 @@ type Path struct {
 	Points []Point
 }
 
-// Polygon is what its points enclose.
+// Polygon is a polygon, given by its vertices.
 type Polygon []Point
 
 func appendFloats(dst []byte, list ...float64) []byte {
@@ -64,7 +64,7 @@ func points(b []byte) []Point {
 	return list
 }
 
-// Form is a value as it lies in vectors.
+// Form returns the value's encoding in vectors.
 func (p Point) Form() []byte   { return appendFloats(nil, p.X, p.Y) }
 func (s Lseg) Form() []byte    { return appendFloats(nil, s[0].X, s[0].Y, s[1].X, s[1].Y) }
 func (b Box) Form() []byte     { return appendFloats(nil, b.High.X, b.High.Y, b.Low.X, b.Low.Y) }
@@ -79,7 +79,7 @@ func (p Path) Form() []byte {
 	return appendPoints([]byte{closed}, p.Points)
 }
 
-// ToPoint and its kin read a form.
+// ToPoint and the following functions decode a value.
 func ToPoint(b []byte) Point     { return point(b, 0) }
 func ToLseg(b []byte) Lseg       { return Lseg{point(b, 0), point(b, 1)} }
 func ToBox(b []byte) Box         { return Box{point(b, 0), point(b, 1)} }

@@ -20,7 +20,7 @@ func (c *Calc) lineAt(p Point, slope float64) Line {
 // Through is the line through two points that differ.
 func (c *Calc) Through(p, q Point) Line { return c.lineAt(p, c.Slope(p, q)) }
 
-// Vertical and Horizontal say how a line lies.
+// Vertical and Horizontal report a line's orientation.
 func (l Line) Vertical() bool   { return zero(l.B) }
 func (l Line) Horizontal() bool { return zero(l.A) }
 
@@ -45,7 +45,7 @@ func (c *Calc) acrossLine(l Line) float64 {
 	return c.div(l.B, l.A)
 }
 
-// SameLine tells whether two lines are one: their numbers are in proportion.
+// SameLine reports whether two lines are equal, that is, their coefficients are proportional.
 func (c *Calc) SameLine(l, m Line) bool {
 	if isNaN(l.A, l.B, l.C, m.A, m.B, m.C) {
 		return exact(l.A, m.A) && exact(l.B, m.B) && exact(l.C, m.C)
@@ -62,7 +62,7 @@ func (c *Calc) SameLine(l, m Line) bool {
 	return eq(l.A, c.mul(ratio, m.A)) && eq(l.B, c.mul(ratio, m.B)) && eq(l.C, c.mul(ratio, m.C))
 }
 
-// Perpendicular tells whether two lines meet at a right angle.
+// Perpendicular reports whether two lines meet at a right angle.
 func (c *Calc) Perpendicular(l, m Line) bool {
 	switch {
 	case zero(l.A):
@@ -77,7 +77,7 @@ func (c *Calc) Perpendicular(l, m Line) bool {
 	return eq(c.div(c.mul(l.A, m.A), c.mul(l.B, m.B)), -1)
 }
 
-// Cross is where two lines meet, if they do.
+// Cross returns the intersection of two lines, if they have one.
 func (c *Calc) Cross(l, m Line) (p Point, ok bool) {
 	if zero(l.B) {
 		l, m = m, l
@@ -97,7 +97,7 @@ func (c *Calc) Cross(l, m Line) (p Point, ok bool) {
 	return p, true
 }
 
-// LineDistance is how far two lines are apart, 0 where they cross.
+// LineDistance returns the distance between two lines, which is 0 if they intersect.
 func (c *Calc) LineDistance(l, m Line) float64 {
 	if _, ok := c.Cross(l, m); ok {
 		return 0
@@ -112,7 +112,7 @@ func (c *Calc) LineDistance(l, m Line) float64 {
 	return c.div(math.Abs(c.sub(l.C, c.mul(ratio, m.C))), c.hypot(l.A, l.B))
 }
 
-// OnLine tells whether a point lies on a line.
+// OnLine reports whether a point lies on a line.
 func (c *Calc) OnLine(p Point, l Line) bool {
 	return zero(c.add(c.add(c.mul(l.A, p.X), c.mul(l.B, p.Y)), l.C))
 }

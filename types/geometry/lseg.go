@@ -3,22 +3,22 @@ package geometry
 // Length is a segment's.
 func (c *Calc) Length(s Lseg) float64 { return c.Distance(s[0], s[1]) }
 
-// SegmentSlope is that of the line a segment lies on.
+// SegmentSlope returns the slope of a segment.
 func (c *Calc) SegmentSlope(s Lseg) float64 { return c.Slope(s[0], s[1]) }
 
 // Parallel and SegmentsPerpendicular compare the slopes of two segments.
 func (c *Calc) Parallel(s, t Lseg) bool              { return eq(c.SegmentSlope(s), c.SegmentSlope(t)) }
 func (c *Calc) SegmentsPerpendicular(s, t Lseg) bool { return eq(c.SegmentSlope(s), c.across(t)) }
 
-// OnSegment tells whether a point lies on a segment.
+// OnSegment reports whether a point lies on a segment.
 func (c *Calc) OnSegment(p Point, s Lseg) bool {
 	return eq(c.Distance(p, s[0])+c.Distance(p, s[1]), c.Length(s))
 }
 
 func (c *Calc) lineOf(s Lseg) Line { return c.lineAt(s[0], c.SegmentSlope(s)) }
 
-// CrossLine is where a segment meets a line. An end that is there but for rounding is the
-// result itself.
+// CrossLine returns the intersection of a segment and a line. If that equals an endpoint within the tolerance, it returns the
+// endpoint exactly.
 func (c *Calc) CrossLine(s Lseg, l Line) (Point, bool) {
 	p, ok := c.Cross(c.lineOf(s), l)
 	if !ok || !c.OnSegment(p, s) {
@@ -32,7 +32,7 @@ func (c *Calc) CrossLine(s Lseg, l Line) (Point, bool) {
 	return p, true
 }
 
-// CrossSegment is where two segments meet.
+// CrossSegment returns the intersection of two segments.
 func (c *Calc) CrossSegment(s, t Lseg) (Point, bool) {
 	p, ok := c.CrossLine(s, c.lineOf(t))
 	return p, ok && c.OnSegment(p, t)

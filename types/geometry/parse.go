@@ -8,15 +8,14 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// reader reads a value's text. Number is given by the caller: it reads the float that the
-// text begins with.
+// reader parses a value's text. The caller provides Number, which parses the float at the start of a text.
 type reader struct {
 	s, text, name string
 	number        func(s string) (f float64, rest string, err error)
 	err           error
 }
 
-// ErrSyntax is what Number returns where there is no float.
+// ErrSyntax is returned by Number if there is no float.
 var ErrSyntax = errors.New("no number")
 
 func (r *reader) fail() {
@@ -27,7 +26,7 @@ func (r *reader) fail() {
 
 func (r *reader) space() { r.s = strings.TrimLeft(r.s, " \t\n\v\f\r") }
 
-// at tells whether a character comes next.
+// at reports whether a character comes next.
 func (r *reader) at(c byte) bool { return r.s != "" && r.s[0] == c }
 
 // take passes over a character if it comes next.
@@ -108,7 +107,7 @@ func (r *reader) points(n int, mayOpen bool) (list []Point, open bool) {
 	return list, open
 }
 
-// count is how many points the commas speak of, or 0.
+// count returns the number of points that the commas imply, or 0.
 func (r *reader) count() int {
 	n := strings.Count(r.text, ",")
 	if n%2 == 0 {

@@ -2,7 +2,7 @@ package geometry
 
 import "math"
 
-// Equal tells whether two points are one.
+// Equal reports whether two points are equal.
 func (p Point) Equal(q Point) bool {
 	if isNaN(p.X, p.Y, q.X, q.Y) {
 		return exact(p.X, q.X) && exact(p.Y, q.Y)
@@ -10,7 +10,7 @@ func (p Point) Equal(q Point) bool {
 	return eq(p.X, q.X) && eq(p.Y, q.Y)
 }
 
-// LeftOf, Below, Above, Vertical and Horizontal say how two points lie.
+// LeftOf, Below, Above, Vertical and Horizontal compare the positions of two points.
 func (p Point) LeftOf(q Point) bool     { return lt(p.X, q.X) }
 func (p Point) Below(q Point) bool      { return lt(p.Y, q.Y) }
 func (p Point) Vertical(q Point) bool   { return eq(p.X, q.X) }
@@ -27,7 +27,7 @@ func (c *Calc) Div(p, q Point) Point {
 	return Point{c.div(c.add(c.mul(p.X, q.X), c.mul(p.Y, q.Y)), square), c.div(c.sub(c.mul(p.Y, q.X), c.mul(p.X, q.Y)), square)}
 }
 
-// Distance is how far two points are apart; Norm how far one is from the origin.
+// Distance returns the distance between two points, and Norm that of a point from the origin.
 func (c *Calc) Distance(p, q Point) float64 { return c.hypot(c.sub(p.X, q.X), c.sub(p.Y, q.Y)) }
 func (c *Calc) Norm(p Point) float64        { return c.hypot(p.X, p.Y) }
 
@@ -36,7 +36,7 @@ func (c *Calc) Middle(p, q Point) Point {
 	return Point{c.div(c.add(p.X, q.X), 2), c.div(c.add(p.Y, q.Y), 2)}
 }
 
-// Slope is that of the line through two points; across that of a line at a right angle.
+// Slope returns the slope of the line through two points, and across that of its perpendicular.
 func (c *Calc) Slope(p, q Point) float64 {
 	switch {
 	case eq(p.X, q.X):

@@ -29,7 +29,7 @@ func segments(points []Point, closed bool) []Lseg {
 // Segments are the lines of a path.
 func (p Path) Segments() []Lseg { return segments(p.Points, p.Closed) }
 
-// PathArea is what a closed path encloses.
+// PathArea returns the area that a closed path encloses.
 func (c *Calc) PathArea(points []Point) float64 {
 	area := 0.0
 	for i, p := range points {
@@ -39,7 +39,7 @@ func (c *Calc) PathArea(points []Point) float64 {
 	return c.div(math.Abs(area), 2)
 }
 
-// onEdge is what crossing gives for a point on the segment.
+// onEdge is the result of crossing for a point on the segment.
 const onEdge = math.MaxInt32
 
 // crossing counts how a segment from (px, py) to (x, y) crosses the right half of the X
@@ -91,7 +91,7 @@ func (c *Calc) crossing(x, y, px, py float64) int {
 	return 2 * sign
 }
 
-// Inside tells whether a point lies in what others enclose, or on its edge.
+// Inside reports whether a point is inside a polygon, or on its boundary.
 func (c *Calc) Inside(p Point, points []Point) bool {
 	total := 0
 	first := c.Sub(points[0], p)
@@ -110,8 +110,7 @@ func (c *Calc) Inside(p Point, points []Point) bool {
 	return total != 0
 }
 
-// Same tells whether two polygons have the same points, from any on and in either
-// direction.
+// Same reports whether two polygons have the same vertices, from any starting point and in either direction.
 func (p Polygon) Same(q Polygon) bool {
 	n := len(p)
 	if n != len(q) {
@@ -131,7 +130,7 @@ func (p Polygon) Same(q Polygon) bool {
 	return false
 }
 
-// PolygonsOverlap tells whether two polygons share a point.
+// PolygonsOverlap reports whether two polygons share a point.
 func (c *Calc) PolygonsOverlap(p, q Polygon) bool {
 	if !Bounds(p).Overlaps(Bounds(q)) {
 		return false
@@ -146,7 +145,7 @@ func (c *Calc) PolygonsOverlap(p, q Polygon) bool {
 	return c.Inside(p[0], q) || c.Inside(q[0], p)
 }
 
-// PolygonContains tells whether q lies in p: each of its edges does.
+// PolygonContains reports whether q lies in p: each of its edges does.
 func (c *Calc) PolygonContains(p, q Polygon) bool {
 	if !Bounds(p).Contains(Bounds(q)) {
 		return false
@@ -159,8 +158,8 @@ func (c *Calc) PolygonContains(p, q Polygon) bool {
 	return true
 }
 
-// edgeInside tells whether a segment lies in a polygon, of whose edges those before start
-// are known not to cross it. Where an edge does, both parts are looked at.
+// edgeInside reports whether a segment is inside a polygon whose edges before start are known not to cross it. If an edge
+// crosses it, both parts are checked.
 func (c *Calc) edgeInside(t Lseg, p Polygon, start int) bool {
 	crossed := false
 	edges := segments(p, true)
@@ -185,8 +184,8 @@ func (c *Calc) edgeInside(t Lseg, p Polygon, start int) bool {
 	return crossed || c.Inside(c.Middle(t[0], t[1]), p)
 }
 
-// touching is edgeInside for a segment that begins on the edge s: if an end of s lies on
-// it, only what is behind that remains to be looked at.
+// touching is edgeInside for a segment that starts on the edge s. If an endpoint of s is on the segment, only the part after
+// that must be checked.
 func (c *Calc) touching(t, s Lseg, p Polygon, start int) bool {
 	ends := s[:]
 	switch {
@@ -211,7 +210,7 @@ func (c *Calc) DistanceToPolygon(p Point, q Polygon) float64 {
 	return c.DistanceToSegments(p, segments(q, true))
 }
 
-// DistanceToSegments is how far the nearest is.
+// DistanceToSegments returns the distance to the nearest segment.
 func (c *Calc) DistanceToSegments(p Point, list []Lseg) float64 {
 	least := 0.0
 	for k, s := range list {
