@@ -179,7 +179,7 @@ func contains(a, b []byte) bool {
 	return compare(0, a, b) == 0
 }
 
-// Exists tells whether a key of an object, a string element of an array, or a
+// Exists reports whether a key of an object, a string element of an array, or a
 // string itself is key (the operator ?).
 func Exists(b []byte, key string) bool {
 	switch KindOf(b) {

@@ -117,7 +117,7 @@ func pathIndex(s string) (int, bool) {
 // PathIndex reads an array index of a path.
 func PathIndex(s string) (int, bool) { return pathIndex(s) }
 
-// Op is what to do at the end of a path.
+// Op is the operation to apply at the end of a path.
 type Op uint8
 
 // The operations of SetPath.
@@ -129,7 +129,7 @@ const (
 	Remove
 )
 
-// PathStep is one element of a path; a null one is an error where it is reached.
+// PathStep is one element of a path. A null one is an error if it is reached.
 type PathStep struct {
 	Text string
 	Null bool

@@ -1,10 +1,8 @@
-// Package jsonb is PostgreSQL's jsonb values as bytes, and the reader of JSON
-// text that json and jsonb share.
+// Package jsonb implements the binary encoding of jsonb values, and the JSON parser that json and jsonb share.
 //
-// It exists because a decoded tree for each value would cost an allocation for
-// each node: here a value is looked into, compared and printed where it lies.
+// Values are searched, compared and printed in their encoded form, since a decoded tree would cost an allocation for each node.
 //
-// A value is a tag byte and what follows it:
+// A value is a tag byte followed by its payload:
 //
 //	null, false, true   nothing
 //	number              numeric.AppendStorage
@@ -12,9 +10,8 @@
 //	array               | count uvarint | count × end | elements |
 //	object              | count uvarint | count × key end | count × value end | keys | values |
 //
-// Ends are offsets from the first element (key, value) to just past each one,
-// little-endian in 1, 2 or 4 bytes as the tag says. A value does not say how long
-// it is; whoever holds it does.
+// An end is the offset just past an element, key or value, relative to the first one. Ends are little-endian, in 1, 2 or 4
+// bytes according to the tag. A value does not store its own length; its container does.
 //
 // Invariants: an object's keys are unique and sorted by length, then by bytes, as
 // PostgreSQL prints them; numbers are finite; strings are UTF-8 without NUL. A
@@ -30,7 +27,7 @@ import (
 	"datapunk/types/numeric"
 )
 
-// Kind is what a value is. Greater kinds sort later.
+// Kind is the JSON type of a value. Greater kinds sort later.
 type Kind byte
 
 // The kinds, in PostgreSQL's order (true and false are one kind to it).
@@ -58,7 +55,7 @@ const (
 	wide4    = 0x20
 )
 
-// KindOf tells what a value is.
+// KindOf returns the kind of a value.
 func KindOf(b []byte) Kind {
 	if len(b) == 0 {
 		return Null
@@ -66,7 +63,7 @@ func KindOf(b []byte) Kind {
 	return Kind(b[0] & kindMask)
 }
 
-// IsScalar tells everything but arrays and objects.
+// IsScalar reports whether a value is neither an array nor an object.
 func IsScalar(b []byte) bool { return KindOf(b) < Array }
 
 // TypeName is jsonb_typeof.
@@ -287,8 +284,7 @@ type Pair struct {
 	Value []byte
 }
 
-// NewObject makes an object; of pairs with the same key the last counts. It
-// sorts pairs in place.
+// NewObject encodes an object. Of duplicate keys, the last wins. It sorts pairs in place.
 func NewObject(pairs []Pair) []byte {
 	slices.SortStableFunc(pairs, func(a, b Pair) int { return compareKeys(a.Key, b.Key) })
 	unique := pairs[:0]

@@ -36,12 +36,12 @@ type lexer struct {
 	kind        token
 	line        int
 	lineStart   int
-	escapes     bool   // decode strings, checking what \u says
+	escapes     bool   // decode strings, and validate \u escapes
 	value       string // decoded string, if escapes
 	buffer      []byte
 }
 
-// wordByte tells what may continue a misspelt word.
+// wordByte reports whether c can continue an invalid token.
 func wordByte(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '_' || c >= 0x80
 }
@@ -266,7 +266,7 @@ func (l *lexer) invalidToken() error {
 	return l.fail("Token \"%s\" is invalid.", l.text[l.start:l.stop])
 }
 
-// expected is the error of the grammar: what should stand at the current token.
+// expected returns the syntax error for an unexpected token.
 func (l *lexer) expected(what string) error {
 	if l.kind == tokEnd {
 		return l.fail("The input string ended unexpectedly.")
@@ -274,7 +274,7 @@ func (l *lexer) expected(what string) error {
 	return l.fail("Expected %s, but found \"%s\".", what, l.text[l.start:l.stop])
 }
 
-// excerpt is the most of the line before the fault that the context shows, in bytes.
+// excerpt is the maximum number of bytes before an error that its context shows.
 const excerpt = 50
 
 func (l *lexer) fail(detail string, args ...any) *pgerr.Error {

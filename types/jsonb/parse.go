@@ -14,7 +14,7 @@ const maxString = 0x0FFFFFFF
 // Parse reads JSON text with jsonb_in's errors.
 func Parse(text string) ([]byte, error) { return ParseUntil(text, nil) }
 
-// ParseUntil is Parse that asks now and then whether to go on, unless stop is nil.
+// ParseUntil is like Parse, but calls stop at intervals, unless that is nil, and fails with its error.
 func ParseUntil(text string, stop func() error) ([]byte, error) {
 	b := builder{grown: budget.Growth{Stop: stop}}
 	if err := read(text, true, &b); err != nil {
@@ -41,7 +41,7 @@ type frame struct {
 	name  string
 }
 
-// header is about what a value takes beside its bytes while it is in a list.
+// header is the approximate overhead of a value while it is in a list.
 const header = 32
 
 func (b *builder) put(v []byte) {
@@ -159,7 +159,7 @@ func (b *treeBuilder) scalar(k token, text, value string, start, stop int) error
 		t.Kind = False
 	}
 	b.put(t)
-	return b.grown.Add(int(unsafe.Sizeof(*t)) + 16) // 16 for its place in a list
+	return b.grown.Add(int(unsafe.Sizeof(*t)) + 16) // 16 for its slot in a list
 }
 
 func (b *treeBuilder) begin(k Kind) {

@@ -2,9 +2,8 @@ package jsonb
 
 import "unsafe"
 
-// Place is where PostgreSQL would have a container within a value, in bytes from the
-// value's beginning: keyvalue() of a jsonpath makes its ids of that. part shares the memory
-// of whole.
+// Place returns the byte offset that a container would have within a value in PostgreSQL's encoding. jsonpath's keyvalue()
+// derives its ids from that. part must point into whole.
 func Place(whole, part []byte) int {
 	p := places{part: part}
 	p.walk(whole, 0)
@@ -16,7 +15,7 @@ type places struct {
 	found int
 }
 
-// walk gives the end of a value that begins at a place.
+// walk returns the end offset of a value that starts at the given offset.
 func (p *places) walk(b []byte, at int) int {
 	const word = 4
 	aligned := (at + word - 1) / word * word

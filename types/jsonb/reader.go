@@ -11,8 +11,8 @@ const maxDepth = 6400
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// sink takes what the reader reads. start and stop bound a scalar in the text;
-// a container's bounds come with its end.
+// sink receives the parser's events. start and stop are a scalar's offsets in the text. A container's offsets are passed at its
+// end.
 type sink interface {
 	scalar(k token, text, value string, start, stop int) error
 	beginArray()
@@ -43,7 +43,7 @@ func read(text string, escapes bool, out sink) error {
 	return nil
 }
 
-// Validate tells whether text is JSON, with json_in's errors.
+// Validate checks that text is valid JSON, with the errors of json_in.
 func Validate(text string) error { return read(text, false, nil) }
 
 func (r *reader) value() error {
@@ -55,7 +55,7 @@ func (r *reader) value() error {
 	case tokString, tokNumber, tokTrue, tokFalse, tokNull:
 		kind, value, start, stop := r.kind, r.lexer.value, r.start, r.stop
 		if err := r.next(); err != nil || r.out == nil {
-			return err // that of the next token comes before one of the value
+			return err // an error in the next token takes precedence over one in the value
 		}
 		return r.out.scalar(kind, r.text[start:stop], value, start, stop)
 	}

@@ -7,8 +7,8 @@ import (
 // maxElems is the longest array that storing beyond its end may make.
 const maxElems = 1<<25 - 1
 
-// Store puts a value where a subscript assignment says: what the path misses is made, an
-// array for a number and an object for a key, with nulls up to an element beyond the end.
+// Store performs a subscript assignment. It creates what the path lacks: an array for a number, an object for a key, and nulls
+// up to an index beyond the end.
 func Store(b []byte, path []string, value []byte) ([]byte, error) { return store(b, path, 0, value) }
 
 func store(b []byte, path []string, level int, value []byte) ([]byte, error) {

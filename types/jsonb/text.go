@@ -105,8 +105,7 @@ func AppendQuoted(dst []byte, s string) []byte {
 	return append(dst, '"')
 }
 
-// AsText is what ->> gives: a string's content, other values printed; ok is false
-// for null.
+// AsText appends a value as ->> returns it: a string's content, or any other value's text. ok is false for null.
 func AsText(dst, b []byte) (text []byte, ok bool) {
 	switch KindOf(b) {
 	case Null:
