@@ -2,18 +2,18 @@ package jsonpath
 
 import "slices"
 
-// Demand says what a document has at least if a path finds something in it: a key, a scalar, or what all or any of other
-// demands say. All of none is every document.
+// Demand is a necessary condition for a path to find anything in a document: a key, a scalar, or a conjunction or disjunction
+// of other demands. An empty conjunction matches every document.
 type Demand struct {
 	Key    string
 	Single bool   // it is Key
 	Scalar []byte // or this jsonb
-	At     Place  // where that lies
+	At     Place  // its location in the document
 	Any    bool
 	Of     []Demand
 }
 
-// Place is what is known of where items lie in a document.
+// Place is what is known about the location of items in a document.
 type Place struct {
 	Keys   []string // that lead to them, through any number of arrays
 	Known  bool     // no other keys do
@@ -22,7 +22,7 @@ type Place struct {
 
 var top = Place{Known: true, stored: true}
 
-// Demand is what a path needs to find an item or, as a condition, to be true.
+// Demand returns the necessary condition for a path to find an item or, as a predicate, to be true.
 func (p *Path) Demand(condition bool) Demand {
 	switch {
 	case !p.first.asks():
@@ -34,12 +34,12 @@ func (p *Path) Demand(condition bool) Demand {
 	return Demand{} // a condition always has a value
 }
 
-// asks tells a condition.
+// asks reports whether a node is a predicate.
 func (n *node) asks() bool {
 	return n.next == nil && (n.kind >= and && n.kind <= greaterEqual)
 }
 
-// items is what it takes that a value has an item, and where its items lie. @ stands for those at here.
+// items returns the demand for a value expression to have an item, and the location of its items. here is the location of @.
 func (n *node) items(here Place) (d Demand, at Place) {
 	for ; n != nil; n = n.next {
 		switch n.kind {
@@ -59,7 +59,7 @@ func (n *node) items(here Place) (d Demand, at Place) {
 		case filter:
 			d.Of = append(d.Of, n.left.holds(at))
 		default:
-			if at = (Place{}); n.kind == method && n.text == "keyvalue" { // makes objects of its own
+			if at = (Place{}); n.kind == method && n.text == "keyvalue" { // it creates new objects
 				return d, at
 			}
 		}
@@ -67,7 +67,7 @@ func (n *node) items(here Place) (d Demand, at Place) {
 	return d, at
 }
 
-// holds is what it takes that a condition is true: a comparison with nothing is not.
+// holds returns the demand for a predicate to be true. A comparison with an empty sequence is not true.
 func (n *node) holds(here Place) Demand {
 	switch n.kind {
 	case and, or:
@@ -84,7 +84,7 @@ func (n *node) holds(here Place) Demand {
 	return Demand{}
 }
 
-// lying demands that a literal lies at a place. Other values demand nothing.
+// lying returns the demand that a literal occurs at a location. Other values demand nothing.
 func (n *node) lying(at Place) Demand {
 	if !at.stored || n.kind > stringValue || n.next != nil {
 		return Demand{}

@@ -11,9 +11,9 @@ import (
 // token is what the lexer reads.
 type token struct {
 	kind tokenKind
-	text string // the value of a string or name, a symbol as it stands
-	// near is where an error at the token says it is; "" is the end, which PostgreSQL
-	// says of a name that is not followed by a blank.
+	text string // the value of a string or name, or a symbol's text
+	// near is the text that an error at this token quotes. "" means the end of the input, which PostgreSQL reports for a name
+	// that is not followed by a blank.
 	near string
 }
 
@@ -35,7 +35,7 @@ type lexer struct {
 	at   int
 }
 
-// ends tells the bytes that no name goes on with.
+// ends reports whether c ends a name.
 func ends(c byte) bool { return strings.IndexByte("?%$.[]{}()|&!=<>@#,*:-+/\\\" \t\n\r\f", c) >= 0 }
 
 func blank(c byte) bool { return strings.IndexByte(" \t\n\r\f", c) >= 0 }
@@ -203,7 +203,7 @@ func (l *lexer) name() (token, error) {
 	return token{name, b.String(), ""}, nil
 }
 
-// quoted reads a string from behind its quote.
+// quoted reads a string, starting after its opening quote.
 func (l *lexer) quoted(from int) (string, error) {
 	var b strings.Builder
 	for l.at = from; l.at < len(l.text); {
@@ -224,8 +224,7 @@ func (l *lexer) quoted(from int) (string, error) {
 	return "", fault("unexpected end of quoted string", "")
 }
 
-// escapes reads what begins with a backslash: a run of \u at once, since two may be the
-// halves of one character.
+// escapes reads an escape sequence. It reads consecutive \u escapes together, since two may form a surrogate pair.
 func (l *lexer) escapes(b *strings.Builder) error {
 	rest := l.text[l.at:]
 	if len(rest) == 1 || rest[1] == '\n' {

@@ -88,7 +88,7 @@ func (x *run) invalidDouble(n *node, v item, message string) error {
 	return x.fault(pgerr.NonNumericSqlJsonItem, "%s", message)
 }
 
-// keyvalue gives an object for each pair of an object.
+// keyvalue returns an object for each pair of an object.
 func (x *run) keyvalue(n *node, v item, out *[]item) (found bool, err error) {
 	if !v.is(jsonb.Object) {
 		return false, x.fault(pgerr.SqlJsonObjectNotFound, "jsonpath item method .keyvalue() can only be applied to an object")

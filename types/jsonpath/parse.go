@@ -21,8 +21,8 @@ import (
 //	signed     = ( "+" | "-" ) signed | primary { accessor }
 //	primary    = literal | variable | "$" | "@" | "last" | "(" value ")" | "(" condition ")" accessor
 //
-// What stands in parentheses is known for a value or a condition only at their end, so that
-// both are read by the same functions and told apart where one of them is due.
+// parser is a recursive descent parser. Whether parentheses hold a value or a predicate is known only at their end, so the same
+// functions parse both, and the kind is checked where one is required.
 type parser struct {
 	lexer
 	token  token
@@ -30,7 +30,7 @@ type parser struct {
 	memory budget.Growth
 }
 
-// result is a node with what it may be used for.
+// result is a parsed node, and whether it is a value or a predicate.
 type result struct {
 	*node
 	condition bool // and no accessor follows
@@ -74,12 +74,12 @@ func (p *parser) advance() (err error) {
 	return err
 }
 
-// fault is a syntax error at the current token.
+// fault returns a syntax error at the current token.
 func (p *parser) fault() error { return fault("syntax error", p.token.near) }
 
 func (p *parser) is(s string) bool { return p.token.kind == symbol && p.token.text == s }
 
-// word tells whether the current token is a keyword; those of values are in lower case.
+// word reports whether the current token is a keyword; those of values are in lower case.
 func (p *parser) word(w string) bool {
 	if p.token.kind != name {
 		return false
@@ -106,7 +106,7 @@ func (p *parser) expectWord(w string) error {
 	return p.advance()
 }
 
-// condition reads what must be true or false.
+// condition parses a predicate.
 func (p *parser) condition() (*node, error) {
 	r, err := p.any()
 	if err == nil && !r.condition {
@@ -115,7 +115,7 @@ func (p *parser) condition() (*node, error) {
 	return r.node, err
 }
 
-// value reads what must be none.
+// value parses an expression that is not a predicate.
 func (p *parser) value() (*node, error) {
 	r, err := p.sum()
 	if err == nil && r.condition {
@@ -358,7 +358,7 @@ func (p *parser) signed() (result, error) {
 	return r, nil
 }
 
-// delimited reads a primary with its accessors. What nests does so here and in enclosed.
+// delimited parses a primary with its accessors. All nesting passes through here or through enclosed.
 func (p *parser) delimited() (result, error) {
 	if p.depth++; p.depth > maxDepth {
 		return result{}, pgerr.TooDeep()
@@ -428,7 +428,7 @@ func (p *parser) primary() (result, error) {
 	return result{node: n}, p.advance()
 }
 
-// accessor reads what follows a value, nil if nothing does.
+// accessor parses the accessor after a value, and returns nil if there is none.
 func (p *parser) accessor() (*node, error) {
 	switch {
 	case p.is("?"):
@@ -483,10 +483,10 @@ func (p *parser) subscripts() (*node, error) {
 	}
 }
 
-// methods are those without an argument.
+// methods lists the item methods without an argument.
 var methods = map[string]bool{"type": true, "size": true, "abs": true, "floor": true, "ceiling": true, "double": true, "keyvalue": true}
 
-// member reads what follows a point.
+// member parses what follows a dot.
 func (p *parser) member() (*node, error) {
 	t := p.token
 	switch {
@@ -562,8 +562,7 @@ func (p *parser) levels() (*node, error) {
 	return n, p.expect("}")
 }
 
-// check looks whether @ and last stand where they have a meaning, bounds the depth, and makes
-// the values of literals.
+// check verifies that @ and last appear only where they are allowed, limits the depth, and computes the values of literals.
 func check(n *node, depth, filters int, subscript bool) error {
 	for ; n != nil; n = n.next {
 		if depth++; depth > maxDepth {

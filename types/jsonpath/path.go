@@ -1,16 +1,15 @@
-// Package jsonpath is the SQL/JSON path language of PostgreSQL (manual 9.16.2): the type
-// jsonpath, and what a path finds in a jsonb.
+// Package jsonpath implements the SQL/JSON path language (PostgreSQL manual, 9.16.2): it parses and prints paths, and evaluates
+// them on jsonb values.
 //
 //	lex     text → tokens
 //	parse   tokens → nodes
 //	text    nodes → text, as the type prints itself
 //	run     nodes and a jsonb → items; truth for conditions, moment for dates and times
 //
-// A value of the type is kept as the text it was read from, which was checked to be a path:
-// what PostgreSQL prints of a path is not always one.
+// A jsonpath value is stored as its validated input text, because PostgreSQL's output for a path is not always valid input.
 //
-// Invariants: no path or document overflows the stack, since the depth of both is bounded
-// (54001); a Path is not changed once parsed, and any number of goroutines may run it.
+// Invariants: the depth of paths and documents is limited (54001), so neither overflows the stack. A parsed Path is immutable,
+// and safe for concurrent use.
 package jsonpath
 
 import (
@@ -25,7 +24,7 @@ type Path struct {
 	first  *node
 }
 
-// kind is what a node does.
+// kind is the operation of a node.
 type kind uint8
 
 const (

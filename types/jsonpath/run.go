@@ -13,7 +13,7 @@ import (
 	"datapunk/types/numeric"
 )
 
-// Runner runs paths for one goroutine, and keeps what it prepared for them.
+// Runner evaluates paths for one goroutine, and caches what it has prepared for them.
 type Runner struct {
 	Style  *datetime.Style
 	Float  func(string) (float64, error) // reads a double precision
@@ -34,16 +34,16 @@ type Runner struct {
 // Options are the arguments of a run.
 type Options struct {
 	Vars   []byte // an object, or nil
-	Silent bool   // faults of the document are not told
-	Zoned  bool   // what has no time zone may be taken to be in the session's
+	Silent bool   // suppress errors that depend on the document
+	Zoned  bool   // a value without a time zone may be given the session's
 	// Datetimes overrides the Vars that are dates or times.
 	Datetimes map[string]*datetime.Moment
 }
 
-// errSilent is a fault that is not told.
+// errSilent is a suppressed error.
 var errSilent = errors.New("jsonpath: fault")
 
-// item is what a path comes by: a jsonb, or a date or time.
+// item is a SQL/JSON item: a jsonb value, or a date or time.
 type item struct {
 	json   []byte
 	moment *datetime.Moment
@@ -73,16 +73,16 @@ type base struct {
 	id    int64
 }
 
-// run is one run of a path.
+// run is one evaluation of a path.
 type run struct {
 	*Runner
 	Options
 	lax    bool
-	loose  bool // what a value has not is no fault
+	loose  bool // ignore structural errors, such as a missing key
 	root   item
 	now    item // @
 	base   base
-	made   int64 // ids given to values of keyvalue()
+	made   int64 // the number of ids assigned by keyvalue()
 	size   int   // of the array whose subscript is being computed, -1 outside
 	ticker int
 }
@@ -90,7 +90,7 @@ type run struct {
 // begin prepares a run of the path with a text.
 func (r *Runner) begin(path string, doc []byte, o Options) (*run, error) {
 	if r.path == nil || r.text != path {
-		text := strings.Clone(path) // which may lie in a batch
+		text := strings.Clone(path) // path may point into a batch
 		p, err := Parse(text)
 		if err != nil {
 			return nil, err
@@ -109,7 +109,7 @@ func (r *Runner) begin(path string, doc []byte, o Options) (*run, error) {
 	return x, nil
 }
 
-// Exists tells whether a path finds anything; known is false where a fault was not told.
+// Exists reports whether a path finds any item. known is false if an error was suppressed.
 func (r *Runner) Exists(path string, doc []byte, o Options) (found, known bool, err error) {
 	x, err := r.begin(path, doc, o)
 	if err != nil {
@@ -121,7 +121,7 @@ func (r *Runner) Exists(path string, doc []byte, o Options) (found, known bool, 
 	return found, err == nil, err
 }
 
-// Query gives what a path finds, up to a fault that is not told.
+// Query returns the items that a path finds, up to any suppressed error.
 func (r *Runner) Query(path string, doc []byte, o Options) ([][]byte, error) {
 	x, err := r.begin(path, doc, o)
 	if err != nil {
@@ -138,7 +138,7 @@ func (r *Runner) Query(path string, doc []byte, o Options) ([][]byte, error) {
 	return out, nil
 }
 
-// any tells whether a node finds anything: strictly, once it is known to have no fault.
+// any reports whether a node finds any item. In strict mode it first evaluates it completely, to detect errors.
 func (x *run) any(n *node, v item) (bool, error) {
 	if x.lax {
 		return x.item(n, v, nil)
@@ -149,7 +149,7 @@ func (x *run) any(n *node, v item) (bool, error) {
 	return len(*all) > 0, err
 }
 
-// fault is an error of the document, told or not.
+// fault returns an error that depends on the document, or errSilent in silent mode.
 func (x *run) fault(code pgerr.Code, format string, args ...any) error {
 	if x.Silent {
 		return errSilent
@@ -157,11 +157,11 @@ func (x *run) fault(code pgerr.Code, format string, args ...any) error {
 	return pgerr.Newf(code, format, args...)
 }
 
-// item runs a node and those after it on a value. What is found goes to out; without one the
-// first that is found is enough.
+// item evaluates a node and its successors on a value, and appends the results to out. If out is nil, it stops at the first
+// result.
 func (x *run) item(n *node, v item, out *[]item) (bool, error) { return x.step(n, v, out, x.lax) }
 
-// next goes on behind a node with a value that it gave.
+// next continues with a node's successor on a value that the node produced.
 func (x *run) next(n *node, v item, out *[]item) (bool, error) {
 	if n.next != nil {
 		return x.item(n.next, v, out)
@@ -172,7 +172,7 @@ func (x *run) next(n *node, v item, out *[]item) (bool, error) {
 	return true, nil
 }
 
-// step is item; unwrap says that an array stands for its elements where the node wants none.
+// step is like item. If unwrap is set, a node that does not expect an array is applied to an array's elements.
 func (x *run) step(n *node, v item, out *[]item, unwrap bool) (bool, error) {
 	if x.ticker++; x.ticker%1024 == 0 && x.Poll != nil {
 		if err := x.Poll(); err != nil {
@@ -249,7 +249,7 @@ func (x *run) step(n *node, v item, out *[]item, unwrap bool) (bool, error) {
 	return false, nil
 }
 
-// wantsElement tells the steps for which an array stands for its elements.
+// wantsElement reports whether lax mode unwraps an array for this node.
 func (n *node) wantsElement() bool {
 	switch n.kind {
 	case member, anyMember, filter, datetimeMethod:
@@ -299,8 +299,7 @@ func (x *run) each(n *node, v item, out *[]item, unwrap bool) (bool, error) {
 	return x.below(n, v.json, out, 1, 1, 1, unwrap)
 }
 
-// below runs a node on the parts of a container that lie on levels from first to last, level
-// being that of the next ones.
+// below evaluates a node on the descendants of a container at depths first to last. level is the depth of its children.
 func (x *run) below(n *node, container []byte, out *[]item, level, first, last uint32, unwrap bool) (found bool, err error) {
 	if level > last {
 		return false, nil
@@ -328,8 +327,8 @@ func (x *run) below(n *node, container []byte, out *[]item, level, first, last u
 	return found, err
 }
 
-// levels is .**, where nothing that a value has not is a fault. As in PostgreSQL, one that is
-// not told about a container itself does not count either.
+// levels evaluates .**, under which structural errors are ignored. As in PostgreSQL, so is a suppressed error on a container
+// itself.
 func (x *run) levels(n *node, v item, out *[]item) (found bool, err error) {
 	saved := x.loose
 	if n.from == 0 {
@@ -402,7 +401,7 @@ func (x *run) index(n *node, v item) (int, error) {
 	return int(i), nil
 }
 
-// operand adds what an operand is to a list; in lax mode an array stands for its elements.
+// operand appends the items of an operand to a list. In lax mode it unwraps arrays.
 func (x *run) operand(n *node, v item, unwrap bool, out *[]item) error {
 	if _, err := x.item(n, v, out); err != nil || !unwrap || !x.lax {
 		return err
@@ -424,7 +423,7 @@ func (x *run) operand(n *node, v item, unwrap bool, out *[]item) error {
 	return nil
 }
 
-// list lends an empty list, to be given back by free.
+// list returns an empty list from a pool. free returns it to the pool.
 func (r *Runner) list() *[]item {
 	if n := len(r.lists); n > 0 {
 		l := r.lists[n-1]

@@ -24,7 +24,7 @@ func (p *Path) AppendText(dst []byte) []byte {
 	return p.first.append(dst, true)
 }
 
-// rank is how tightly an operator binds: operands that bind no tighter stand in parentheses.
+// rank returns an operator's precedence. An operand that binds no tighter is parenthesized.
 func (k kind) rank() int {
 	switch k {
 	case or:

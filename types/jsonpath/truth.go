@@ -8,7 +8,7 @@ import (
 	"datapunk/types/jsonb"
 )
 
-// truth is what a condition is.
+// truth is the three-valued result of a predicate.
 type truth uint8
 
 const (
