@@ -1,8 +1,7 @@
-// Package kernel is loops over vectors that know types: order, equality and
-// hashing, as SQL sees them.
+// Package kernel compares and hashes the values of vectors according to their SQL types.
 //
-// Invariant: values that Compare calls equal have the same Hash and satisfy
-// Equal, whatever their bytes (1.0 and 1.00, −0.0 and 0.0, 'a' and 'a ' as char).
+// Invariant: values for which Compare returns 0 have the same Hash and satisfy Equal, even if their bytes differ (1.0 and 1.00,
+// −0.0 and 0.0, 'a' and 'a ' as char).
 package kernel
 
 import (
@@ -258,8 +257,8 @@ func Bytewise(t *types.Type, collation types.OID) bool {
 	return false
 }
 
-// Hash mixes the hash of rows sel of v, as they are equal under a collation, into hashes (indexed by row); with first
-// the old value is not looked at. A null has a hash of its own.
+// Hash combines the hashes of rows sel of v into hashes, which is indexed by row. Values that are equal under the collation
+// have equal hashes. If first is set, the old contents are overwritten. Null has its own hash.
 func Hash(v *vector.Vector, sel []int32, hashes []uint64, first bool, collation types.OID) {
 	v.AssumeRows(sel, 0)
 	t := v.Type.Root()
@@ -334,7 +333,7 @@ func Hash(v *vector.Vector, sel []int32, hashes []uint64, first bool, collation 
 		case t.Form != nil:
 			for _, i := range sel {
 				h := uint64(nullHash)
-				if !v.Null(int(i)) { // nothing stands there that the extension could read
+				if !v.Null(int(i)) { // a null row holds nothing that the extension could read
 					h = hashString(t.Form.Compared(v.String(int(i))))
 				}
 				put(i, h)

@@ -8,13 +8,13 @@ import (
 	"datapunk/types/vector"
 )
 
-// Ranges is what the ranges of a type, a range or multirange, are compared and computed by.
+// Ranges returns the ranges.Kind of a range or multirange type.
 func Ranges(t *types.Type) *ranges.Kind {
 	return ranges.New(t, ranges.Order(Comparer(t.Subtype, t.SubOrder)))
 }
 
-// ranged finds what values of a type are compared by: its own kind or, where the type is only
-// a shape, what the value says.
+// ranged finds the Kind by which values of a type are compared: the type's own or, if the type is only a shape, the one that
+// each value describes.
 type ranged struct {
 	t    *types.Type
 	kind *ranges.Kind
