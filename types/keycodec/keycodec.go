@@ -1,8 +1,8 @@
-// Package keycodec encodes values as bytes whose order under memcmp is SQL's.
+// Package keycodec is the order-preserving key encoding: encoded values compare under memcmp as they do in SQL.
 //
-// One column is a marker byte and the value's form: 0x01 before a value, and for
-// NULL 0x00 (NULLS FIRST) or 0x02 (NULLS LAST). DESC complements the value's bytes
-// and leaves the marker; what NULLS says stays as it is. Forms (docs/format/key.md):
+// A column is a marker byte followed by the encoded value. The marker is 0x01 for a value, and for NULL 0x00 (NULLS FIRST) or
+// 0x02 (NULLS LAST). DESC complements the value's bytes but not the marker, so it does not move the nulls. The encodings are
+// (docs/format/key.md):
 //
 //	bool            1 byte
 //	int2, int4 …    big-endian, sign bit flipped
@@ -23,9 +23,8 @@
 //	and tsquery
 //	extensions'     what types.Form compares them by, as text or bytes
 //
-// Invariants: no form is a prefix of another of its type; equal values (as kernel
-// sees them) have equal forms, but see KeepsEquality. Lossy types' forms do not give the value back; who
-// keeps them in a key keeps the value beside it.
+// Invariants: no encoding is a prefix of another of the same type. Values that package kernel considers equal have equal
+// encodings, but see KeepsEquality. The encoding of a lossy type cannot be decoded, so its value must be stored beside the key.
 package keycodec
 
 import (
@@ -53,12 +52,12 @@ type Column struct {
 	Collation  types.OID
 	Desc       bool
 	NullsFirst bool
-	// As is the type as whose values those of Type are ordered, if an operator class says so: the same
-	// bits mean another number, or blanks at the end do not count.
+	// As is the type whose order an operator class applies to values of Type, or nil. For example, the same bits may be read as
+	// another number, or trailing blanks be ignored.
 	As *types.Type
 }
 
-// shape is the type that tells the form.
+// shape returns the type that determines the encoding.
 func (c *Column) shape() *types.Type {
 	if c.As != nil {
 		return c.As.Root()
@@ -72,7 +71,7 @@ const (
 	nullLast  = 0x02
 )
 
-// Supported tells whether a type may be a key.
+// Supported returns an error if a type cannot be a key.
 func Supported(t *types.Type) error {
 	t = t.Root()
 	switch {
@@ -95,7 +94,7 @@ func Supported(t *types.Type) error {
 	return nil
 }
 
-// Lossy tells whether the value cannot be read back from its form.
+// Lossy reports whether a value cannot be decoded from its key.
 func Lossy(c Column) bool {
 	t := c.Type.Root()
 	if c.As != nil {
@@ -475,7 +474,7 @@ func complement(src []byte) []byte {
 	return b
 }
 
-// skipArray passes over what appendArray wrote.
+// skipArray skips an array that appendArray encoded.
 func skipArray(b []byte, c Column) (rest []byte, ok bool) {
 	elem := Column{Type: c.Type.Root().Elem, Collation: c.Collation}
 	for len(b) > 0 && b[0] == 1 {

@@ -6,8 +6,8 @@ import (
 	"datapunk/types/ranges"
 )
 
-// boundColumn is how a bound of a range is written: without an end it is null, which is
-// before all others as a lower bound and behind them as an upper one.
+// boundColumn returns the encoding of a range's bound. An infinite bound is a null, which sorts first for a lower bound and
+// last for an upper one.
 func boundColumn(t *types.Type, lower bool) Column {
 	return Column{Type: t.Subtype, Collation: t.SubOrder, NullsFirst: lower}
 }
@@ -48,7 +48,7 @@ func appendRange(dst []byte, t *types.Type, r ranges.Range) []byte {
 	return dst
 }
 
-// skipRanges passes over what appendRanges wrote.
+// skipRanges skips a value that appendRanges encoded.
 func skipRanges(b []byte, t *types.Type) (rest []byte, ok bool) {
 	if t.Kind == types.Range {
 		return skipRange(b, t)
