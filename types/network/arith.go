@@ -57,7 +57,7 @@ func (a Addr) Add(n int64) (Addr, error) {
 	return a, nil
 }
 
-// Sub is how far a lies behind b.
+// Sub returns a - b.
 func (a Addr) Sub(b Addr) (int64, error) {
 	if a.V6 != b.V6 {
 		return 0, pgerr.New(pgerr.InvalidParameterValue, "cannot subtract inet values of different sizes")

@@ -8,8 +8,7 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// macForms are the ways to write a macaddr: how many digits a byte has at most, and what
-// stands after each byte but the last.
+// macForms lists the input formats of macaddr: the maximum digits of a byte, and the separator after each byte but the last.
 var macForms = []struct {
 	digits int
 	after  [5]string

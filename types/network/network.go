@@ -1,12 +1,11 @@
-// Package network is the values of inet and cidr, macaddr and macaddr8.
+// Package network implements the values of inet, cidr, macaddr and macaddr8.
 //
-// In vectors and on disk an address is, so that bytes order and equal as SQL has it:
+// In vectors and on disk, an address is encoded so that bytewise comparison gives SQL's order:
 //
 //	family (1, 4 or 6) | network (4 or 16) | bits of the mask (1) | host (4 or 16)
 //
-// where network is the address with what the mask leaves out cleared, and host the whole
-// address; host is absent where it is the same. A cidr always is without it. A macaddr is
-// its 6 bytes, a macaddr8 its 8.
+// Here network is the address with its host bits cleared, and host is the whole address. host is omitted if it equals network,
+// as it always does for a cidr. A macaddr is its 6 bytes, and a macaddr8 its 8.
 package network
 
 import (
@@ -17,7 +16,7 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// Addr is an address and how many of its bits are the network's.
+// Addr is an IP address with a prefix length.
 type Addr struct {
 	V6   bool
 	Bits int
@@ -50,7 +49,7 @@ func (a Addr) Family() int32 {
 	return 4
 }
 
-// Mask is the netmask of so many bits.
+// Mask returns the netmask.
 func (a Addr) Mask() (mask [16]byte) {
 	for k := range mask {
 		switch left := a.Bits - 8*k; {
@@ -71,13 +70,13 @@ func (a Addr) each(f func(k int, x byte) byte) Addr {
 	return a
 }
 
-// Network clears what the mask leaves out.
+// Network clears the host bits.
 func (a Addr) Network() Addr {
 	mask := a.Mask()
 	return a.each(func(k int, x byte) byte { return x & mask[k] })
 }
 
-// Broadcast sets what the mask leaves out.
+// Broadcast sets the host bits.
 func (a Addr) Broadcast() Addr {
 	mask := a.Mask()
 	return a.each(func(k int, x byte) byte { return x | ^mask[k] })
@@ -103,7 +102,7 @@ func (a Addr) WithBits(n int) (Addr, error) {
 	return a, nil
 }
 
-// common is how many of the first n bits two addresses share.
+// common returns the length of the common prefix of two addresses, up to n bits.
 func common(a, b Addr, n int) int {
 	for k := range a.Size() {
 		if x := a.IP[k] ^ b.IP[k]; x != 0 {
@@ -122,18 +121,18 @@ func Merge(a, b Addr) (Addr, error) {
 	return a.Network(), nil
 }
 
-// Overlaps tells whether one of two networks holds the other.
+// Overlaps reports whether one of two networks holds the other.
 func Overlaps(a, b Addr) bool {
 	n := min(a.Bits, b.Bits)
 	return a.V6 == b.V6 && common(a, b, n) == n
 }
 
-// Within tells whether a's network is b's or, unless strict, the same.
+// Within reports whether a's network is a subnet of b's or, unless strict is set, equal to it.
 func Within(a, b Addr, strict bool) bool {
 	return Overlaps(a, b) && (a.Bits > b.Bits || !strict && a.Bits == b.Bits)
 }
 
-// Form is the address as it lies in vectors.
+// Form returns the address's encoding in vectors.
 func (a Addr) Form() []byte {
 	n, size := a.Network(), a.Size()
 	form := make([]byte, 0, 2+2*size)

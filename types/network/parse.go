@@ -7,8 +7,7 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// Parse reads an inet, or a cidr, whose octets may be fewer and whose mask then follows
-// from the old classes of networks.
+// Parse parses an inet or a cidr. A cidr may omit octets, and its mask then follows from classful addressing.
 func Parse(text string, cidr bool) (Addr, error) {
 	name, read := "inet", parseInet
 	if cidr {
@@ -40,8 +39,7 @@ func number(s string, limit int) (n int, rest string, ok bool) {
 	return n, s[at:], at > 0
 }
 
-// octets reads up to four numbers with dots between; the last may have a dot after it
-// where trailing says so.
+// octets parses up to four numbers separated by dots. If trailing is set, a dot may follow the last.
 func octets(s string, trailing bool) (a Addr, n int, rest string, ok bool) {
 	for {
 		x, after, ok := number(s, 255)
@@ -133,8 +131,8 @@ func hexOctets(s string) (a Addr, n int, rest string, ok bool) {
 	return a, (at + 1) / 2, s[at:], true
 }
 
-// parseV6 reads up to eight groups, of which :: stands for the zeros left out and the
-// last two may be written as an address of version 4. A separator may stand before a mask.
+// parseV6 parses up to eight groups. :: replaces a run of zeros, and the last two groups may be written as an IPv4 address. A
+// separator may precede the mask.
 func parseV6(s string) (Addr, bool) {
 	a := Addr{V6: true, Bits: 128}
 	at := strings.IndexByte(s, '/')

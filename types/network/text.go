@@ -2,8 +2,7 @@ package network
 
 import "strconv"
 
-// AppendText appends an inet, whose mask goes without saying if it is the longest, or a
-// cidr, whose does not.
+// AppendText appends an inet or a cidr. An inet omits a mask that covers the whole address.
 func (a Addr) AppendText(dst []byte, cidr bool) []byte {
 	dst = a.AppendHost(dst)
 	if cidr || a.Bits != a.Max() {
