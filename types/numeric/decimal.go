@@ -1,15 +1,12 @@
-// Package numeric is PostgreSQL's numeric type: exact decimals with a display
-// scale, NaN and the two infinities.
+// Package numeric implements PostgreSQL's numeric type: exact decimals with a display scale, NaN and the two infinities.
 //
-// It exists because results must print the same digits as PostgreSQL's, whose
-// scale rules follow a base-10000 representation; a general decimal library
-// has other rules.
+// Results must have the same digits as PostgreSQL's, whose rules for the scale derive from a base-10000 representation. General
+// decimal libraries have other rules.
 //
-// Invariants: a finite value is coefficient / 10^scale; the coefficient lives
-// in 128 bits (hi, lo) when its magnitude is below 2^127, else in big and hi
-// and lo are 0; a special kind has all other fields 0; scale never passes 16383
-// and the integer part never passes 131072 digits; a *big.Int once stored in a
-// Decimal is never written again. The zero value is the number 0.
+// Invariants: a finite value is coefficient / 10^scale. The coefficient is in hi and lo if its magnitude is below 2^127.
+// Otherwise it is in big, and hi and lo are 0. In a special value, all fields but the kind are 0. The scale is at most 16383,
+// and the integer part has at most 131072 digits. A *big.Int is immutable once it is stored in a Decimal. The zero value is the
+// number 0.
 package numeric
 
 import (
@@ -139,16 +136,16 @@ func (d Decimal) coef() *big.Int {
 	return d.i128().big()
 }
 
-// IsNaN tells whether d is NaN.
+// IsNaN reports whether d is NaN.
 func (d Decimal) IsNaN() bool { return d.kind == kindNaN }
 
-// IsInf tells whether d is one of the infinities.
+// IsInf reports whether d is one of the infinities.
 func (d Decimal) IsInf() bool { return d.kind == kindPosInf || d.kind == kindNegInf }
 
-// IsFinite tells whether d is an ordinary number.
+// IsFinite reports whether d is an ordinary number.
 func (d Decimal) IsFinite() bool { return d.kind == kindFinite }
 
-// IsZero tells whether d is 0 at any scale.
+// IsZero reports whether d is 0 at any scale.
 func (d Decimal) IsZero() bool {
 	return d.kind == kindFinite && d.big == nil && d.hi == 0 && d.lo == 0
 }
@@ -405,7 +402,7 @@ func cmpInt(a, b int) int {
 	return 0
 }
 
-// Equal tells whether a = b in SQL, whatever their scales.
+// Equal reports whether a = b in SQL, whatever their scales.
 func (a Decimal) Equal(b Decimal) bool { return a.Cmp(b) == 0 }
 
 // Hash64 gives equal values the same hash, whatever their scales.

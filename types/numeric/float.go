@@ -63,7 +63,8 @@ func (d Decimal) nearest() float64 {
 	if hi == 0 && (lo == 0 || lo < 1<<53 && by < 1<<53) {
 		return sign * float64(lo) / float64(by) // both are exact, so that only the quotient is rounded
 	}
-	// The quotient with 128 bits behind the point has more than 64 that count. The last one of these stands for all that follow.
+	// With 128 fractional bits, the quotient has more than 64 significant ones. The last of these is a sticky bit for all that
+	// follow.
 	var q [4]uint64
 	rest := uint64(0)
 	for i, word := range [4]uint64{hi, lo, 0, 0} {

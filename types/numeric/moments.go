@@ -14,13 +14,13 @@ type Moments struct {
 	others  Sum       // squares of values past 128 bits
 }
 
-// squares is a sum of squares of numbers that have one scale. A square has 256 bits, so that 2^64 of them have room.
+// squares is a sum of squares of numbers with the same scale. It has room for 2^64 squares of 256 bits.
 type squares struct {
 	scale uint16
 	words [5]uint64 // the lowest first
 }
 
-// mostScales is how many sums there may be: each new one is looked for from the first on.
+// mostScales limits the number of sums, since they are searched linearly.
 const mostScales = 8
 
 // Count returns the number of values added.

@@ -75,7 +75,7 @@ func expFixed(x *big.Int, prec int) *big.Int {
 	one := new(big.Int).Lsh(bigOne, uint(p))
 	sum := new(big.Int).Set(one)
 	term := new(big.Int).Set(one)
-	var wide, by, rest big.Int // a product is made anew where it takes the place of a factor
+	var wide, by, rest big.Int // a product that overwrites one of its factors would be reallocated
 	for i := int64(1); ; i++ {
 		term.Rsh(wide.Mul(term, r), uint(p))
 		term.QuoRem(term, by.SetInt64(i), &rest)
@@ -289,7 +289,7 @@ func Log(base, d Decimal) (Decimal, error) {
 	return fixedToDecimal(n.Quo(n.Lsh(n, uint(prec)), lnFixed(base, prec)), prec, s)
 }
 
-// isIntegral tells whether d has no fraction; the infinities have none.
+// isIntegral reports whether d has no fraction; the infinities have none.
 func (d Decimal) isIntegral() bool {
 	return d.kind != kindNaN && (d.scale == 0 || d.IsZero() || d.minScaleInternal() <= 0)
 }

@@ -2,7 +2,7 @@ package numeric
 
 import "math/bits"
 
-// ShortMoments is Moments in four words, for integers that stand for numbers of one scale. The zero value is empty.
+// ShortMoments is a four-word variant of Moments, for scaled integers with a common scale. The zero value is empty.
 type ShortMoments struct {
 	n, sum               int64
 	squaresHi, squaresLo uint64

@@ -120,8 +120,8 @@ func AppendScaled(dst []byte, value int64, scale int) []byte {
 	return binary.LittleEndian.AppendUint64(dst, varint<<8|uint64(storeSmall)+uint64(scale))[:len(dst)+2+more]
 }
 
-// DecodeScaled reads what is most of what AppendStorage writes, a number of 64 bits: value /
-// 10^scale; ok is false for any other.
+// DecodeScaled is the fast path for the most common output of AppendStorage: value / 10^scale with a 64-bit value. ok is false
+// for any other number.
 func DecodeScaled(b []byte) (value int64, scale int, ok bool) {
 	if len(b) < 2 || b[0] < storeSmall {
 		return 0, 0, false

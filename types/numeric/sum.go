@@ -13,7 +13,7 @@ type Sum struct {
 	acc      int128
 	scale    uint16 // scale of the total
 	maxScale uint16 // largest display scale seen
-	maxCount int64  // how many values have it
+	maxCount int64  // the number of values with that scale
 	n        int64  // finite values
 	nan      int64
 	posInf   int64
@@ -56,7 +56,7 @@ func (s *Sum) AddScaled(v int64, scale int) {
 	s.AddScaledSum(v, 1, scale)
 }
 
-// AddScaledSum takes n values of a scale in, whose sum is v.
+// AddScaledSum adds n values of one scale, whose sum is v.
 func (s *Sum) AddScaledSum(v, n int64, scale int) {
 	if scale != int(s.scale) || scale != int(s.maxScale) || s.big != nil || s.acc.hi > math.MaxInt64/2 || s.acc.hi < math.MinInt64/2 {
 		if s.Count() == 0 {
@@ -76,9 +76,8 @@ func (s *Sum) AddScaledSum(v, n int64, scale int) {
 	s.maxCount += n
 }
 
-// Sub takes one value out that was added before, for moving windows. False
-// says that the display scale would shrink by an unknown amount: the caller
-// must start again.
+// Sub removes a value that was added before, for moving window frames. It returns false if the display scale would shrink by an
+// unknown amount; the caller must then start again.
 func (s *Sum) Sub(d Decimal) bool {
 	if d.kind == kindFinite && d.scale == s.maxScale {
 		if s.maxCount > 1 || s.maxScale == 0 {

@@ -155,7 +155,7 @@ func patternAt(f string) string {
 	return ""
 }
 
-// prepare counts one pattern in and checks that it fits those before.
+// prepare adds a pattern to the template, and checks that it is consistent with the earlier ones.
 func (t *template) prepare(id string) error {
 	bad := func(s string) error { return pgerr.New(pgerr.SyntaxError, s) }
 	if t.has(flagScience) && id != "EEEE" {

@@ -348,7 +348,7 @@ func (r *renderer) signOr(c byte, fill bool) {
 	}
 }
 
-// ordinal tells whether TH shows anything.
+// ordinal reports whether TH shows anything.
 func (r *renderer) ordinal() bool {
 	return !r.t.has(flagRoman|flagDecimal) && r.number[0] != '#' && r.sign != '-'
 }
@@ -383,7 +383,7 @@ func Ordinal(num string, upper bool) string {
 	return s
 }
 
-// leadingZero tells whether the next byte is the 0 before the point of a number
+// leadingZero reports whether the next byte is the 0 before the point of a number
 // below 1 that the template shows as a space.
 func (r *renderer) leadingZero() bool {
 	return !r.t.has(flagZero) && r.at == 0 && r.number[0] == '0' && r.t.post != 0

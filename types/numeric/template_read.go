@@ -178,7 +178,7 @@ func (r *numberReader) digit(id string) {
 			r.p++
 		}
 	} else if c := r.at(0); !read && t.has(flagPlus|flagMinus) && (c == '-' || c == '+') {
-		// where the sign of MI, PL and SG stands is not known
+		// the position of the sign for MI, PL and SG is not known
 		r.sign = c
 	}
 }

@@ -21,7 +21,7 @@ func (t *template) point() string {
 	return "."
 }
 
-// group is what a comma or G stands for.
+// group returns the separator that a comma or G prints.
 func (t *template) group(id string) string {
 	switch l := t.locales.Numeric; {
 	case l == nil || id == ",":
@@ -33,7 +33,7 @@ func (t *template) group(id string) string {
 	return ","
 }
 
-// currency is what L stands for.
+// currency returns the symbol that L prints.
 func (t *template) currency() string {
 	if l := t.locales.Monetary; l != nil {
 		return cmp.Or(l.Currency, " ")
