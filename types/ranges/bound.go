@@ -31,8 +31,7 @@ func (b Bound) side() int {
 	return 1
 }
 
-// Bounds orders two bounds by where the ranges that have them begin or end: a bound that does
-// not belong to its range lies a little further inside.
+// Bounds orders two bounds by where their ranges begin or end. An exclusive bound counts as slightly inside its range.
 func (k *Kind) Bounds(a, b Bound) int {
 	if c := k.values(a, b); c != 0 || a.Value == nil {
 		return c
@@ -99,7 +98,7 @@ func (k *Kind) Make(lower, upper Bound) (Range, error) {
 	return Range{Empty: k.values(lower, upper) >= 0, Lower: lower, Upper: upper}, nil
 }
 
-// steps tells whether a bound of a discrete type is not canonical: one step on it is.
+// steps reports whether a bound of a discrete type must be incremented to become canonical.
 func (b Bound) steps(inclusive bool) bool {
 	if b.Value == nil || b.Inclusive != inclusive {
 		return false

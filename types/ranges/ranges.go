@@ -1,22 +1,19 @@
-// Package ranges is PostgreSQL's ranges and multiranges: as bytes, and what is computed
-// of them.
+// Package ranges implements the encoding of ranges and multiranges, and the operations on them.
 //
 // A range value is
 //
 //	| flags u8 | shape u32, collation u32 | lower datum | upper datum |
 //
-// with PostgreSQL's flags: 1 empty, 2 and 4 the lower and upper bound belong to it, 8 and
-// 16 there is none. Datums are vector.AppendDatum's. Flag 128 says that shape and collation
-// are there, little-endian: the subtype's shape (types.Type.Shape) and the collation by which
-// it compares, for ranges of users' types, so that they compare without a catalog.
+// The flags are PostgreSQL's: 1 empty, 2 and 4 the lower and upper bound are inclusive, 8 and 16 they are infinite. The datums
+// are encoded by vector.AppendDatum. Flag 128 means that shape and collation are present, in little-endian. They are the
+// subtype's types.Type.Shape and collation, with which user-defined ranges can be compared without a catalog.
 //
 // A multirange value is
 //
 //	| flags u8, 0 or 128 | shape u32, collation u32 | count uvarint | ranges, without shape and collation |
 //
-// Invariants: the ranges of a multirange are in order, none is empty, and no two overlap or
-// touch; equal ranges of a discrete type have equal bounds, the lower one included and the
-// upper one not.
+// Invariants: the ranges of a multirange are sorted and not empty, and no two overlap or are adjacent. A range of a discrete
+// type is normalized to an inclusive lower and an exclusive upper bound.
 package ranges
 
 import (
@@ -54,7 +51,7 @@ type Range struct {
 // Order orders values, neither null.
 type Order func(a *vector.Vector, i int, b *vector.Vector, j int) int
 
-// Kind is what the ranges of one type have in common.
+// Kind has the subtype and the order that the ranges of one type share.
 type Kind struct {
 	Subtype  *types.Type
 	order    Order
@@ -83,12 +80,12 @@ func Described(b []byte) (shape *types.Type, collation types.OID, ok bool) {
 	return shape, types.OID(binary.LittleEndian.Uint32(b[5:])), shape != nil
 }
 
-// FromShape makes a kind by which values can be read and compared, of what Described gives.
+// FromShape returns a Kind that can decode and compare values, from the results of Described.
 func FromShape(shape *types.Type, order Order) *Kind { return &Kind{Subtype: shape, order: order} }
 
 func corrupt() error { return pgerr.New(pgerr.DataCorrupted, "range value is corrupt") }
 
-// start passes over the flags and what describes a user's type.
+// start skips the flags, and the description of a user-defined type.
 func start(b []byte) (flags byte, rest []byte, ok bool) {
 	if len(b) == 0 {
 		return 0, nil, false
@@ -105,7 +102,7 @@ func start(b []byte) (flags byte, rest []byte, ok bool) {
 // Decode reads a range.
 func (k *Kind) Decode(b []byte) (Range, error) { return k.DecodeTo(new(vector.Vector), b) }
 
-// DecodeTo is Decode with a place for the bounds' values, whose old ones are lost.
+// DecodeTo is like Decode, but overwrites room with the values of the bounds.
 func (k *Kind) DecodeTo(room *vector.Vector, b []byte) (Range, error) {
 	flags, rest, ok := start(b)
 	if !ok {
@@ -139,7 +136,7 @@ func (k *Kind) bounds(values *vector.Vector, flags byte, b []byte) (r Range, res
 	return r, b, true
 }
 
-// Flags are those of a range, as on the wire.
+// Flags returns a range's flags, as in the wire format.
 func (r *Range) Flags() byte {
 	if r.Empty {
 		return Empty
@@ -178,7 +175,7 @@ func (k *Kind) appendBounds(dst []byte, r Range) []byte {
 	return dst
 }
 
-// List reads the ranges of a multirange, or a range alone, by its type.
+// List decodes the ranges of a multirange, or a single range, according to t.
 func (k *Kind) List(t *types.Type, b []byte) ([]Range, error) {
 	if t.IsMultirange() {
 		return k.DecodeMulti(b)

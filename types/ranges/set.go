@@ -7,33 +7,33 @@ import (
 	"datapunk/types/vector"
 )
 
-// Has tells whether a value lies in a range.
+// Has reports whether a value lies in a range.
 func (k *Kind) Has(r Range, v *vector.Vector, i int) bool {
 	at := Bound{Value: v, Row: i, Inclusive: true}
 	return !r.Empty && k.Bounds(r.Lower, at) <= 0 && k.Bounds(r.Upper, at) >= 0
 }
 
-// Contains tells whether all of b lies in a.
+// Contains reports whether all of b lies in a.
 func (k *Kind) Contains(a, b Range) bool {
 	return b.Empty || !a.Empty && k.Bounds(a.Lower, b.Lower) <= 0 && k.Bounds(a.Upper, b.Upper) >= 0
 }
 
-// Before tells whether a ends before b begins.
+// Before reports whether a ends before b begins.
 func (k *Kind) Before(a, b Range) bool {
 	return !a.Empty && !b.Empty && k.Bounds(a.Upper, b.Lower) < 0
 }
 
-// Overlaps tells whether a value lies in both.
+// Overlaps reports whether a value lies in both.
 func (k *Kind) Overlaps(a, b Range) bool {
 	return !a.Empty && !b.Empty && k.Bounds(a.Lower, b.Upper) <= 0 && k.Bounds(b.Lower, a.Upper) <= 0
 }
 
-// Adjacent tells whether nothing lies between the two, which do not overlap.
+// Adjacent reports whether two ranges neither overlap nor have a gap between them.
 func (k *Kind) Adjacent(a, b Range) bool {
 	return !a.Empty && !b.Empty && (k.meet(a.Upper, b.Lower) || k.meet(b.Upper, a.Lower))
 }
 
-// meet tells whether nothing lies between an upper and a lower bound, nor at both.
+// meet reports whether an upper and a lower bound have neither a gap nor a common value.
 func (k *Kind) meet(upper, lower Bound) bool {
 	if upper.Value == nil || lower.Value == nil {
 		return false
@@ -48,7 +48,7 @@ func (k *Kind) meet(upper, lower Bound) bool {
 	return err == nil && between.Empty
 }
 
-// flip is the other side's bound at the same place: where one ends, the other begins.
+// flip returns the complementary bound, at which one range begins where the other ends.
 func flip(b Bound) Bound {
 	b.Inclusive, b.Lower = !b.Inclusive, !b.Lower
 	return b
@@ -71,7 +71,7 @@ func (k *Kind) Hull(a, b Range) Range {
 	return a
 }
 
-// Union is the hull of two ranges between which nothing lies.
+// Union returns the union of two ranges. It fails if there is a gap between them.
 func (k *Kind) Union(a, b Range) (Range, error) {
 	if !a.Empty && !b.Empty && !k.Overlaps(a, b) && !k.Adjacent(a, b) {
 		return a, pgerr.New(pgerr.DataException, "result of range union would not be contiguous")
@@ -79,7 +79,7 @@ func (k *Kind) Union(a, b Range) (Range, error) {
 	return k.Hull(a, b), nil
 }
 
-// Intersect is what lies in both.
+// Intersect returns the intersection of two ranges.
 func (k *Kind) Intersect(a, b Range) Range {
 	if !k.Overlaps(a, b) {
 		return Range{Empty: true}
@@ -93,7 +93,7 @@ func (k *Kind) Intersect(a, b Range) Range {
 	return a
 }
 
-// Minus is what lies in a and not in b, as ranges: none, one or two.
+// Minus returns the difference a - b, as zero, one or two ranges.
 func (k *Kind) Minus(a, b Range) ([]Range, error) {
 	if a.Empty {
 		return nil, nil
@@ -119,7 +119,7 @@ func (k *Kind) Minus(a, b Range) ([]Range, error) {
 	return list, nil
 }
 
-// Normal makes of any ranges those of a multirange. It reorders the list.
+// Normal normalizes any list of ranges to that of a multirange. It reorders the list.
 func (k *Kind) Normal(list []Range) []Range {
 	slices.SortFunc(list, k.Compare)
 	out := list[:0]
@@ -146,7 +146,7 @@ func Span(list []Range) Range {
 	return Range{Lower: list[0].Lower, Upper: list[len(list)-1].Upper}
 }
 
-// IntersectMulti is what lies in both multiranges.
+// IntersectMulti returns the intersection of two multiranges.
 func (k *Kind) IntersectMulti(a, b []Range) []Range {
 	var out []Range
 	for i, j := 0, 0; i < len(a) && j < len(b); {
@@ -162,7 +162,7 @@ func (k *Kind) IntersectMulti(a, b []Range) []Range {
 	return out
 }
 
-// MinusMulti is what lies in a and not in b.
+// MinusMulti returns the difference of two multiranges.
 func (k *Kind) MinusMulti(a, b []Range) ([]Range, error) {
 	var out []Range
 	for _, r := range a {
@@ -178,7 +178,7 @@ func (k *Kind) MinusMulti(a, b []Range) ([]Range, error) {
 			if err != nil {
 				return nil, err
 			}
-			// What lies before the cut is done; what lies behind may be cut again.
+			// The part before the cut is final. The part after it may be cut again.
 			if len(parts) > 0 && k.Before(parts[0], cut) {
 				out, parts = append(out, parts[0]), parts[1:]
 			}
