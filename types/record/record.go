@@ -1,18 +1,16 @@
-// Package record is row values as bytes: what ROW(…), a composite column and
-// t.* as one value hold.
+// Package record encodes row values as bytes: the results of ROW(…), composite columns and whole-row references.
 //
 // A record is
 //
 //	| field count u16 | null bitmap, whole bytes | field count × type OID u32 | names | datums of the fields that are not null |
 //
-// little-endian; datums are vector.AppendDatum's. Names are there if the count's highest
-// bit is set, for rows of no type of their own whose columns have names:
+// Numbers are little-endian, and the datums are encoded by vector.AppendDatum. The names are present if the highest bit of the
+// count is set, which it is for an anonymous row with named columns:
 //
 //	| length u16 | names, each with a zero byte behind it |
 //
-// Behind the OIDs are, if the next bit is set, the OIDs of the fields' shapes
-// (types.Type.Shape), by which rows with users' types are compared without a catalog.
-// An anonymous record may end with an Ordering.
+// If the next bit is set, the type OIDs are followed by the OIDs of the fields' shapes (types.Type.Shape), with which rows of
+// user-defined types can be compared without a catalog. An anonymous record may end with an Ordering.
 package record
 
 import (
@@ -25,10 +23,10 @@ import (
 	"datapunk/types/vector"
 )
 
-// hasNames is the bit of the field count that says so; a row has at most 1,664 columns.
+// hasNames is the bit of the field count that marks the presence of names. It is free, since a row has at most 1,664 columns.
 const hasNames = 1 << 15
 
-// hasShapes is the bit that says so of shapes.
+// hasShapes is the bit that marks the presence of shapes.
 const hasShapes = 1 << 14
 
 // Names is the fields' names as a record holds them; nil for none, or if they are longer
@@ -110,7 +108,7 @@ func FieldNames(b []byte) []string {
 	return strings.SplitN(string(names), "\x00", len(oids)+1)[:len(oids)]
 }
 
-// head reads what stands before the datums.
+// head decodes the header before the datums.
 func head(b []byte) (oids, shapes []types.OID, names Names, datums []byte, ok bool) {
 	if len(b) < 2 {
 		return nil, nil, nil, nil, false
