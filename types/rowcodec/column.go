@@ -9,10 +9,9 @@ import (
 	"datapunk/types/vector"
 )
 
-// DecodeColumn reads column k of those of the rows that sel names into the same rows of out, as
-// Decode does with one; rest gets the rows that are not plainly there: nulls, rows older than the
-// column, pointers, corrupt ones. Rows of a table have mostly the same columns, so where a value lies is
-// found out once.
+// DecodeColumn decodes column k of the selected rows into the same rows of out. It appends to rest the rows that need the
+// general Decode: nulls, rows older than the column, out-of-line values and corrupt rows. Most rows of a table have the same
+// columns, so the value's offset is computed once.
 func (c *Codec) DecodeColumn(rows [][]byte, sel []int32, k int, out *vector.Vector, rest []int32) []int32 {
 	if len(sel) == 0 {
 		return rest
@@ -57,16 +56,16 @@ func (c *Codec) DecodeColumn(rows [][]byte, sel []int32, k int, out *vector.Vect
 	return append(rest, sel...)
 }
 
-// field is where a column lies in rows of so many columns.
+// field is the location of a column in rows with a given number of columns.
 type field struct {
 	columns           uint16
 	mask              uint32 // of end offsets
 	null              int    // byte of the bitmap
 	bit               byte
-	ends, body, place int // place: of a fixed value; or the number among the others
+	ends, body, place int // place is the offset of a fixed-width value, or else the index among the variable-width ones
 }
 
-// has tells whether a row has a value there.
+// has reports whether a row has a value there.
 func (f *field) has(row []byte) bool {
 	return len(row) >= f.body && binary.LittleEndian.Uint16(row[12:]) == f.columns && row[f.null]&f.bit == 0
 }
@@ -83,7 +82,7 @@ func read[T any](f field, rows [][]byte, sel []int32, out *vector.Vector, rest [
 	return rest
 }
 
-// bytes are those of a column without a fixed width.
+// bytes returns the value of a variable-width column.
 func (f *field) bytes(row []byte) ([]byte, bool) {
 	if !f.has(row) {
 		return nil, false

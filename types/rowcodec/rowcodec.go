@@ -1,13 +1,11 @@
-// Package rowcodec is a table's row as bytes: the value of a primary entry.
+// Package rowcodec encodes a table's row as the value of its entry in the primary index.
 //
 //	| xmin u32 | row number u64 | columns u16 | null bitmap | fixed part | end offsets u32 … | bytes |
 //
-// little-endian (docs/format/row.md). columns is how many of the table's columns,
-// by number and with dropped ones, the row was written with: a column added later
-// is missing. The bitmap has a bit a column. The fixed part has a slot for each
-// column of fixed width, null or not, so that a column's place depends on the
-// descriptor alone; then for each other column the end of its bytes. Any column
-// is read without looking at the others.
+// Numbers are little-endian (docs/format/row.md). columns is the number of columns, including dropped ones, that the table had
+// when the row was written; later columns are absent. The bitmap has one bit for each column. The fixed part has a slot for
+// each fixed-width column, even if it is null, so a column's offset depends only on the descriptor. Each variable-width column
+// has an end offset. Any column can thus be read without decoding the others.
 package rowcodec
 
 import (
@@ -20,7 +18,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Header is what every row begins with.
+// Header is the fixed start of every row.
 type Header struct {
 	XMin   uint32 // transaction that wrote it
 	Number uint64 // row number: ctid, and the key of a table without primary key
@@ -28,16 +26,15 @@ type Header struct {
 
 const headerSize = 4 + 8 + 2
 
-// Codec knows where the columns of one table lie.
+// Codec encodes and decodes the rows of one table.
 type Codec struct {
 	columns []*types.Type
-	slots   []int // of a fixed column: offset in the fixed part; of another: ^its place among them
+	slots   []int // a fixed-width column's offset in the fixed part, or else ^index among the variable-width ones
 	// fixed[n] and variable[n] are the sizes for rows of the first n columns.
 	fixed, variable []int
 }
 
-// New makes a codec for columns by number, dropped ones included: they keep their
-// place and are null in new rows.
+// New returns a codec for a table's columns by number. Dropped columns keep their slot, and are null in new rows.
 func New(columns []*types.Type) *Codec {
 	c := &Codec{columns: columns, slots: make([]int, len(columns)), fixed: make([]int, len(columns)+1), variable: make([]int, len(columns)+1)}
 	for i, t := range columns {
@@ -134,7 +131,7 @@ func ReadHeader(row []byte) (Header, bool) {
 // Renumber gives a row another number, in place.
 func Renumber(row []byte, number uint64) { binary.LittleEndian.PutUint64(row[4:], number) }
 
-// Result says what Decode found.
+// Result is the outcome of Decode.
 type Result uint8
 
 // The results.
