@@ -7,44 +7,45 @@ import (
 	"datapunk/types/vector"
 )
 
-// Class is how an operator class of an extension, for gin or gist, takes values apart.
+// Class defines how an extension's GIN or GiST operator class extracts terms from values.
 type Class struct {
-	// Ordered: a value is its own term, and has the strategies of btree. The other fields are not looked at.
+	// Ordered is set if each value is its own term, with the strategies of B-tree. The other fields are then ignored.
 	Ordered bool
 	// Terms gives the terms of a value: texts without zero bytes.
 	Terms func(v *vector.Vector, i int) []string
-	// Query is what the operator of a strategy demands whose other operand is a value (Having). The operator itself is asked
-	// again, so that it may demand less than that.
+	// Query returns the condition on terms for a strategy's operator and its other operand (Having). The operator is rechecked,
+	// so the condition may be weaker.
 	Query func(strategy int, v *vector.Vector, i int, setting Setting) Query
-	// Strategies are those of the operators for which Query helps.
+	// Strategies lists the strategies that Query supports.
 	Strategies []int
-	// Near is what is demanded of values no farther than so from another, by the ordering operator of a strategy, whose results are
-	// between 0 and 1. nil: the class does not order, or not so.
+	// Near returns the condition for values within a distance of another, by a strategy's ordering operator, whose results are
+	// between 0 and 1. It is nil if the class has no such operator.
 	Near func(strategy int, v *vector.Vector, i int, within float64) Query
-	// Option is what one may set of a class for gist; 0 is Siglen.
+	// Option is the parameter that a GiST class accepts. 0 means Siglen.
 	Option Option
 }
 
 // Option is a setting of a class for gist. All are without effect.
 type Option byte
 
-// The settings: how many bytes signatures have, in some classes a multiple of four, or how many ranges.
+// The parameters: the signature length in bytes, which some classes require to be a multiple of four, or the number of ranges.
 const (
 	Siglen    Option = 'S'
 	Siglen4   Option = 'L'
 	Numranges Option = 'N'
 )
 
-// Setting gives the session's settings by name. It is nil while a statement is planned: then the least is demanded that they may ask.
+// Setting returns a session's setting by name. It is nil during planning, when the weakest condition that any value could give
+// must be used.
 type Setting = func(name string) string
 
 var classes = map[string]*Class{}
 
-// Register makes a class known by the symbol of a support function: for gin the second, which extracts terms, or the third, which does
-// so for queries; for gist the first, which tells what is consistent. It is for init functions.
+// Register registers a class by the symbol of a support function: for GIN extractValue (2) or extractQuery (3), and for GiST
+// consistent (1). Call it from an init function.
 func Register(function string, c Class) { classes[function] = &c }
 
-// Registered tells whether there is such a class.
+// Registered reports whether there is such a class.
 func Registered(function string) bool { return classes[function] != nil }
 
 // Variant returns the suffix of the name under which a class is registered for an LC_CTYPE, or "" if it does not depend on that.
@@ -78,7 +79,7 @@ func Beginning(s string) Query { return beginning('x', s) }
 // Without is met by values that have no terms.
 func Without() Query { return Query{Term: []byte{nothing}} }
 
-// of gives the terms of a value, not in order.
+// of returns the terms of a value, not in order.
 func (c *Class) of(v *vector.Vector, i int) [][]byte {
 	texts := c.Terms(v, i)
 	if len(texts) == 0 {
@@ -91,5 +92,5 @@ func (c *Class) of(v *vector.Vector, i int) [][]byte {
 	return terms
 }
 
-// silent is the class of keys without terms that stand beside others in an index: no operator looks for them.
+// silent is the class of index keys that have no terms, and that no operator searches.
 var silent = &Class{Terms: func(*vector.Vector, int) []string { return nil }}

@@ -10,14 +10,14 @@ import (
 	"datapunk/types/vector"
 )
 
-// Query says which values an operator may be true for: those that have a term, or (without one)
-// those that meet all or any of other queries. All of none is every value, any of none is no value.
+// Query describes the values for which an operator may be true: those that have Term or, without one, those that satisfy all or
+// any of other queries. An empty conjunction matches every value, and an empty disjunction none.
 type Query struct {
 	Term  []byte
-	Start bool   // Term is what the terms begin with
-	Until []byte // if not nil, terms are wanted from Term on and before this one
+	Start bool   // Term is a prefix
+	Until []byte // if not nil, it matches the terms in [Term, Until)
 	Any   bool
-	Least int // of Any: how many of the others at least, 0 being one
+	Least int // with Any: how many subqueries must match; 0 means one
 	Of    []Query
 }
 
@@ -41,7 +41,7 @@ const (
 	alsoMatches      = 2
 )
 
-// Answers tells whether terms help to find what the operator of a strategy wants.
+// Answers reports whether terms can serve a strategy's operator.
 func (k *Kind) Answers(strategy int) bool {
 	if k.class != nil {
 		return slices.Contains(k.class.Strategies, strategy)
@@ -58,7 +58,7 @@ func (k *Kind) Answers(strategy int) bool {
 	return strategy >= documentContains && strategy <= existsAll || strategy == pathFinds || strategy == pathHolds
 }
 
-// Query is what an operator demands whose other operand is row i of v, which is not null.
+// Query returns the condition for an operator whose other operand is row i of v, which must not be null.
 func (k *Kind) Query(strategy int, v *vector.Vector, i int, setting Setting) Query {
 	if k.class != nil {
 		return k.class.Query(strategy, v, i, setting)
@@ -101,16 +101,16 @@ func (k *Kind) Query(strategy int, v *vector.Vector, i int, setting Setting) Que
 	return having(strategy == existsAny, terms)
 }
 
-// Nears tells whether terms help to find what is near by an ordering operator.
+// Nears reports whether terms can serve an ordering operator.
 func (k *Kind) Nears() bool { return k.class != nil && k.class.Near != nil }
 
-// Near is what is demanded of values that are near to row i of v, which is not null.
+// Near returns the condition for values within a distance of row i of v, which must not be null.
 func (k *Kind) Near(strategy int, v *vector.Vector, i int, within float64) Query {
 	return k.class.Near(strategy, v, i, within)
 }
 
-// Exact tells whether all values that meet what Query demands are wanted: words without weights, prefixes, order or
-// negation, and elements of arrays, as long as their terms are not hashes.
+// Exact reports whether Query matches no extra values, so that no recheck is needed. That holds for lexemes without weights,
+// prefixes, phrases or negation, and for array elements, unless their terms are hashed.
 func (k *Kind) Exact(strategy int, v *vector.Vector, i int) bool {
 	if k.class != nil {
 		return false
@@ -162,7 +162,7 @@ func (k *Kind) demanded(d jsonpath.Demand) Query {
 	return q
 }
 
-// All tells a query that every value meets.
+// All reports whether every value matches the query.
 func (q *Query) All() bool {
 	if q.Term != nil {
 		return false
@@ -174,7 +174,7 @@ func (q *Query) All() bool {
 	return !slices.ContainsFunc(q.Of, func(part Query) bool { return !part.All() })
 }
 
-// search demands the words of a query; a phrase those of all its parts, and what is negated none.
+// search returns the condition for a tsquery. A phrase requires the lexemes of all its parts, and a negation requires none.
 func search(q textsearch.Query) Query {
 	switch {
 	case q == nil:
@@ -187,12 +187,12 @@ func search(q textsearch.Query) Query {
 	return beginning('w', q.Word)
 }
 
-// beginning is met by terms of a string that begins with another, and by those of all long ones: of them the beginning is not known.
+// beginning matches the terms of strings with a prefix, and all hashed terms, whose prefix is unknown.
 func beginning(what byte, s string) Query {
 	return Query{Any: true, Of: []Query{{Term: append([]byte{what}, s...), Start: true}, {Term: []byte{hashed}, Start: true}}}
 }
 
-// compared are the values that lie to one as btree's strategies have it. The hashes of long ones tell nothing of that.
+// compared returns the condition for a B-tree strategy and a value. The hashed terms of long values do not preserve order.
 func (k *Kind) compared(strategy int, v *vector.Vector, i int) Query {
 	if strategy == equal {
 		return Query{Term: k.whole(v, i)}
@@ -214,7 +214,7 @@ func (k *Kind) compared(strategy int, v *vector.Vector, i int) Query {
 	return Query{Any: true, Of: []Query{q, {Term: []byte{hashed}, Start: true}}}
 }
 
-// Narrow takes over what another query demands of the same key, if both demand that values lie between others.
+// Narrow intersects q with another query on the same key, if both are range conditions.
 func (q *Query) Narrow(other Query) bool {
 	if len(q.Of) == 0 || len(other.Of) == 0 || q.Of[0].Until == nil || other.Of[0].Until == nil {
 		return false

@@ -1,11 +1,10 @@
-// Package term says by what the values of a gin index are found: the elements of an array, the keys
-// and the scalars of a jsonb document, the words of a tsvector.
+// Package term extracts the keys under which a GIN index stores a value: the elements of an array, the keys and scalars of a
+// jsonb document, or the lexemes of a tsvector.
 //
-// Each becomes a term, a string of bytes that is no prefix of another one. An operator of the type
-// turns into what it demands of a value's terms (Query). That may be met by more values than the
-// operator wants, never by less; who searches asks the operator itself again.
+// Each key is encoded as a term, a byte string that is not a prefix of any other. An operator becomes a Query, a condition on a
+// value's terms. That may match extra values but never misses one, so the caller must recheck the operator.
 //
-// Terms begin with what they are:
+// The first byte of a term is its kind:
 //
 //	00                  the array has no elements
 //	01, 02              an element in its key form (types/keycodec), 02 being NULL
@@ -35,7 +34,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Kind is how the values of a key are taken apart.
+// Kind defines how terms are extracted from the values of a key.
 type Kind struct {
 	elem  keycodec.Column // of arrays
 	paths bool            // of documents: scalars with their paths
@@ -44,8 +43,8 @@ type Kind struct {
 	class *Class          // of extensions
 }
 
-// For is the kind of a type. class names the operator class if it is not the type's default, or the function by which that
-// of an extension is registered.
+// For returns the Kind of a type. class is the name of a non-default operator class, or the function under which an extension's
+// class is registered.
 func For(t *types.Type, class string, collation types.OID) *Kind {
 	if c := classes[class]; c != nil && c.Ordered {
 		return &Kind{value: keycodec.Column{Type: t, Collation: collation}}
@@ -63,7 +62,7 @@ func For(t *types.Type, class string, collation types.OID) *Kind {
 	return &Kind{class: silent}
 }
 
-// Supported tells whether the values of a type can be told apart by their terms.
+// Supported returns an error if a type's values cannot be distinguished by their terms.
 func Supported(t *types.Type) error {
 	if t = t.Root(); t.IsArray() && keycodec.Supported(t.Elem) != nil {
 		return pgerr.Newf(pgerr.UndefinedFunction, "could not identify a comparison function for type %s", t.Elem.Name)
@@ -79,7 +78,7 @@ const (
 	longest = 64
 )
 
-// Of gives the terms of a value, each once and in order; NULL has none.
+// Of returns the terms of a value, each once and in order; NULL has none.
 func (k *Kind) Of(v *vector.Vector, i int) [][]byte {
 	if v.Null(i) {
 		return nil
@@ -149,8 +148,8 @@ func text(what byte, s string) []byte {
 	return short(append(append(t, s...), 0)) // jsonb has no strings with zero bytes
 }
 
-// document adds the terms of a value. what is that of a string at this place, path the hash of the
-// keys before it.
+// document appends the terms of a jsonb value. what is the kind of term for a string at this position, and path is the hash of
+// the keys that lead to it.
 func (k *Kind) document(terms [][]byte, b []byte, what byte, path uint64) [][]byte {
 	var own []byte
 	switch jsonb.KindOf(b) {
