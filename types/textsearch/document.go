@@ -1,12 +1,12 @@
-// Package textsearch is the values of text search (chapter 12 of the manual): documents, which are sorted
-// lexemes with their places (tsvector), and queries, which are trees over lexemes (tsquery).
+// Package textsearch implements the text search types (PostgreSQL manual, chapter 12). A document (tsvector) is a sorted list
+// of lexemes with their positions, and a query (tsquery) is a tree of operators over lexemes.
 //
-// Both are kept as they go over the wire. A document's lexemes are unique and in bytewise order, and so
-// are the places of each:
+// Both are stored in their wire format. A document's lexemes are unique and in bytewise order, and each one's positions are
+// unique and ascending:
 //
 //	lexemes u32 · for each: word · 00 · places u16 · for each: weight 2 bits, position 14 bits
 //
-// A query's operators come before their operands, of which the right one is first:
+// A query is in prefix order, with the right operand before the left:
 //
 //	nodes u32 · for each: 01 · weights u8 · prefix u8 · word · 00
 //	                  or: 02 · operator u8 · of a phrase: distance u16
@@ -29,30 +29,30 @@ const (
 	maxPlaces   = 256
 )
 
-// Place is where a lexeme stands in a document, and the weight it has there: 3 is A, 0 is D.
+// Place is a lexeme's position in a document, with its weight there: 3 is A, and 0 is D.
 type Place uint16
 
-// NewPlace limits a position to what a place can hold.
+// NewPlace returns a Place. It clamps the position to MaxPosition.
 func NewPlace(position, weight int) Place {
 	return Place(weight<<14 | min(position, MaxPosition))
 }
 
-// Position counts from 1.
+// Position returns the 1-based position.
 func (p Place) Position() int { return int(p & MaxPosition) }
 
 // Weight is 3 for A to 0 for D.
 func (p Place) Weight() int { return int(p >> 14) }
 
-// Places are those of a lexeme by position, in their stored form.
+// Places has a lexeme's positions in ascending order, in their stored form.
 type Places string
 
-// Len is how many there are.
+// Len returns the number of positions.
 func (p Places) Len() int { return len(p) / 2 }
 
-// At is the place i.
+// At returns position i.
 func (p Places) At(i int) Place { return Place(p[2*i])<<8 | Place(p[2*i+1]) }
 
-// Lexeme is a word of a document; without places it is known to be there, and not where.
+// Lexeme is a normalized word of a document. Without positions, only its presence is known.
 type Lexeme struct {
 	Word   string
 	Places Places
@@ -64,7 +64,7 @@ type Document []Lexeme
 // Decode reads a stored document, whose memory it shares.
 func Decode(stored string) Document { return Document(nil).Read(stored) }
 
-// Read is Decode that adds to a document, in whose memory there may be room.
+// Read is like Decode, but appends to d, reusing its capacity.
 func (d Document) Read(stored string) Document {
 	if len(stored) < 4 {
 		return d
@@ -138,7 +138,7 @@ func big32(s string) uint32 {
 	return uint32(s[0])<<24 | uint32(s[1])<<16 | uint32(s[2])<<8 | uint32(s[3])
 }
 
-// Encode gives the stored form, or an error if the document is longer than one may be.
+// Encode returns the stored form, or an error if the document is longer than one may be.
 func (d Document) Encode() ([]byte, error) {
 	if n := d.bytes(); n > maxBytes {
 		return nil, pgerr.Newf(pgerr.ProgramLimitExceeded, "string is too long for tsvector (%d bytes, max %d bytes)", n, maxBytes)
@@ -156,7 +156,7 @@ func (d Document) Encode() ([]byte, error) {
 	return b, nil
 }
 
-// bytes is what the lexemes take in PostgreSQL, by which it limits documents and orders them.
+// bytes returns the size of the lexemes in PostgreSQL's encoding, by which that limits and orders documents.
 func (d Document) bytes() (n int) {
 	for _, l := range d {
 		n += len(l.Word)
@@ -167,13 +167,12 @@ func (d Document) bytes() (n int) {
 	return n
 }
 
-// Find gives the index of a word, or of the first behind where it would be.
+// Find returns the index of a word, or the index at which it would be inserted.
 func (d Document) Find(word string) (int, bool) {
 	return slices.BinarySearchFunc(d, word, func(l Lexeme, word string) int { return strings.Compare(l.Word, word) })
 }
 
-// Compare orders documents as tsvector_cmp does: by size first, and what has more or later places before
-// what has less.
+// Compare orders documents as tsvector_cmp does: by size first, and with more or later positions before fewer or earlier ones.
 func Compare(a, b Document) int {
 	if c := cmp.Compare(4*len(a)+a.bytes(), 4*len(b)+b.bytes()); c != 0 {
 		return c
@@ -211,8 +210,8 @@ type Occurrence struct {
 	Placed bool
 }
 
-// Collect makes a document of occurrences, which it sorts. The heaviest weight counts where a lexeme
-// stands twice at one position; most is how many places are kept of each.
+// Collect builds a document from occurrences, which it sorts. Of duplicates at one position, the highest weight wins. It keeps
+// at most most positions for each lexeme.
 func Collect(found []Occurrence, most int) Document {
 	slices.SortStableFunc(found, func(a, b Occurrence) int {
 		if c := strings.Compare(a.Word, b.Word); c != 0 {

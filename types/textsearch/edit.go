@@ -2,7 +2,7 @@ package textsearch
 
 import "encoding/binary"
 
-// Strip takes the places away.
+// Strip removes all positions.
 func (d Document) Strip() Document {
 	out := make(Document, len(d))
 	for i, l := range d {
@@ -11,7 +11,7 @@ func (d Document) Strip() Document {
 	return out
 }
 
-// Weigh gives a weight to all places of the lexemes that which tells.
+// Weigh sets the weight of all positions of the lexemes that which selects.
 func (d Document) Weigh(weight int, which func(i int) bool) Document {
 	out := make(Document, len(d))
 	for i, l := range d {
@@ -64,7 +64,7 @@ func (d Document) Without(words []string) Document {
 	return out
 }
 
-// Join is a document that follows another: its positions go on where those of a end.
+// Join concatenates two documents. The positions of b continue after those of a.
 func Join(a, b Document) Document {
 	last := 0
 	for _, l := range a {
@@ -87,7 +87,7 @@ func Join(a, b Document) Document {
 	return out
 }
 
-// after adds p's places, moved by so many positions, to those before, as far as there is room.
+// after appends p's positions, shifted by an offset, to before, up to the limit on positions.
 func (p Places) after(before Places, by int) Places {
 	out := []byte(before)
 	for i := range p.Len() {

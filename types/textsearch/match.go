@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Known is how sure an answer is: without places, phrases may be there or not.
+// Known is a three-valued match result. Without positions, it may be unknown whether a phrase matches.
 type Known int8
 
 // The answers.
@@ -15,21 +15,21 @@ const (
 	Yes
 )
 
-// Spots are the positions where a part of a query is found, in order and each once, or with Except all
-// others. Width is how many words before a position the part begins.
+// Spots has the distinct, ascending positions at which a subquery matches or, with Except, does not match. Width is the number
+// of words by which the match starts before its position.
 type Spots struct {
 	At     []int
 	Except bool
 	Width  int
 }
 
-// Finder tells whether a word of a query is there, and if asked for, where.
+// Finder reports whether a query's word is present and, if where is set, at which positions.
 type Finder func(word *Node, where bool) (Spots, Known)
 
-// Matches tells whether a document has what a query asks for.
+// Matches reports whether a document matches a query.
 func (d Document) Matches(q Query) bool { return q.Holds(d.finder) }
 
-// finder looks words up in a document. Where one has no places, its weight is not known either, and fits.
+// finder is the Finder of a document. A lexeme without positions has no known weight, and matches any.
 func (d Document) finder(word *Node, where bool) (Spots, Known) {
 	i, found := d.Find(word.Word)
 	var at []int
@@ -61,8 +61,7 @@ func (d Document) finder(word *Node, where bool) (Spots, Known) {
 	return Spots{At: at}, known
 }
 
-// Holds tells whether a query holds over what a Finder finds. No query holds without words. A phrase of
-// which it is not known where its words are does not hold.
+// Holds evaluates a query with a Finder. An empty query does not match, nor does a phrase whose words' positions are unknown.
 func (n *Node) Holds(find Finder) bool {
 	if n == nil {
 		return false
@@ -82,8 +81,8 @@ func (n *Node) Holds(find Finder) bool {
 	return known == Yes
 }
 
-// spots finds a part of a phrase. Positions are those of the parts' last words, so that none is before the
-// document; the narrower operand of AND and OR is counted at the end of the wider one.
+// spots matches a subquery within a phrase. A match has the position of its last word, so none is negative. The narrower
+// operand of AND and OR is aligned with the end of the wider one.
 func (n *Node) spots(find Finder) (Spots, Known) {
 	if n.Op == Word {
 		return find(n, true)
@@ -149,7 +148,7 @@ func (n *Node) spots(find Finder) (Spots, Known) {
 	return out.orNone()
 }
 
-// orNone tells what is nowhere.
+// orNone converts an empty set of positions to a non-match.
 func (s Spots) orNone() (Spots, Known) {
 	if len(s.At) == 0 && !s.Except {
 		return Spots{}, No

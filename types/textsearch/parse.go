@@ -10,11 +10,11 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// Lexemes turns a word of a query's text into what is looked for: a node, or a Stop if that is nothing.
+// Lexemes converts a word of a query's text to a node, or to a Stop for a stop word.
 type Lexemes func(word string, weights uint8, prefix bool) (*Node, error)
 
-// ParseQuery reads a query as it is written: 'word':*A & (!other | a <-> b). A nil query has no words;
-// notice says so in PostgreSQL's words, and is nil for one that has some.
+// ParseQuery parses a tsquery, such as 'word':*A & (!other | a <-> b). For a text without lexemes it returns a nil query, and
+// PostgreSQL's notice.
 func ParseQuery(text string) (q Query, notice *pgerr.Error, err error) {
 	return ParseQueryBy(text, func(word string, weights uint8, prefix bool) (*Node, error) {
 		if len(word) > MaxWord {
@@ -126,7 +126,7 @@ func (p *parser) operand(depth int) (*Node, error) {
 	return p.lexemes(word, weights, prefix)
 }
 
-// modifiers reads the weights and the star behind a word.
+// modifiers parses the weights and the prefix marker after a word.
 func (p *parser) modifiers() (weights uint8, prefix bool) {
 	if p.peek() != ':' {
 		return 0, false
@@ -145,7 +145,7 @@ func (p *parser) modifiers() (weights uint8, prefix bool) {
 	}
 }
 
-// binary goes on behind a left operand as long as operators bind at least as tightly as least.
+// binary continues after a left operand while the operators have at least precedence least (precedence climbing).
 func (p *parser) binary(left *Node, least, depth int) (*Node, error) {
 	for {
 		p.skipSpace()
@@ -172,7 +172,7 @@ func (p *parser) binary(left *Node, least, depth int) (*Node, error) {
 	}
 }
 
-// operator reads one between operands; Stop if none is there.
+// operator parses a binary operator. It returns Stop if there is none.
 func (p *parser) operator() (op Op, distance int, err error) {
 	switch p.peek() {
 	case '&':
@@ -204,8 +204,8 @@ func BadDistance() error {
 	return pgerr.Newf(pgerr.InvalidParameterValue, "distance in phrase operator must be an integer value between zero and %d inclusive", MaxPosition+1)
 }
 
-// Web makes a query as search engines do: words that must all be there, "phrases", or between alternatives,
-// and - before what must not be there. No text is an error.
+// Web parses the syntax of websearch_to_tsquery: required words, "phrases", or between alternatives, and - for negation. It
+// raises no syntax errors.
 func Web(text string, lexemes Lexemes) (q Query, notice *pgerr.Error, err error) {
 	p := parser{scanner: scanner{text: text, query: true, web: true}, lexemes: lexemes}
 	// Words that follow each other are taken together before alternatives are.
@@ -237,7 +237,7 @@ func Web(text string, lexemes Lexemes) (q Query, notice *pgerr.Error, err error)
 	return join(Or, either, all).finish()
 }
 
-// between passes what has no meaning behind a word, and tells whether more than that follows.
+// between skips the meaningless characters after a word, and reports whether anything else follows.
 func (p *parser) between() bool {
 	for p.at < len(p.text) {
 		if n := p.space(); n > 0 {
@@ -251,7 +251,7 @@ func (p *parser) between() bool {
 	return false
 }
 
-// or reads the word that stands between alternatives, if something follows it.
+// or parses the keyword or, if something follows it.
 func (p *parser) or() bool {
 	rest := p.text[p.at:]
 	if len(rest) < 3 || !strings.EqualFold(rest[:2], "or") {
@@ -265,7 +265,7 @@ func (p *parser) or() bool {
 	return true
 }
 
-// wanted reads a word or a phrase, with the signs that negate it; nil if the text has none at all.
+// wanted parses a word or phrase with its negations. It returns nil if the text has none.
 func (p *parser) wanted(first bool) (*Node, error) {
 	not := 0
 	for {

@@ -10,11 +10,11 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// Op is what a node of a query does.
+// Op is the operator of a query's node.
 type Op uint8
 
-// The operators, by their numbers on the wire. A Stop stands for a word that is not looked for until
-// Simplify removes it.
+// The operators, with their numbers in the wire format. Stop is the placeholder of a stop word, until simplification removes
+// it.
 const (
 	Word Op = iota
 	Not
@@ -24,14 +24,14 @@ const (
 	Stop
 )
 
-// priority is how tightly operators bind.
+// priority has the precedence of each operator.
 var priority = [...]int{Not: 4, Phrase: 3, And: 2, Or: 1}
 
-// Node is a word to find, or an operator with its operands; Not has a right one alone.
+// Node is a word, or an operator with its operands. Not has only a right operand.
 type Node struct {
 	Op          Op
 	Prefix      bool  // of a Word: whatever begins with it
-	Weights     uint8 // of a Word: a mask of those wanted, 1 being D and 8 A, 0 for all
+	Weights     uint8 // for a Word: a mask of the accepted weights, where 1 is D and 8 is A; 0 accepts all
 	Distance    int   // of a Phrase: from the left operand to the right one
 	Word        string
 	Left, Right *Node
@@ -41,7 +41,7 @@ type Node struct {
 // Query is a tsquery; nil has no words.
 type Query = *Node
 
-// maxDepth bounds nodes within each other, as the stack does: a chain of operators is as deep as it is long.
+// maxDepth limits the nesting of nodes, to protect the stack. A chain of operators is as deep as it is long.
 const maxDepth = 1 << 18
 
 // NewNode makes an operator.
@@ -53,7 +53,7 @@ func NewNode(op Op, distance int, left, right *Node) *Node {
 	return n
 }
 
-// Check tells whether a query can be worked with: it must not be too deep.
+// Check returns an error if a query is too deep.
 func (n *Node) Check() error {
 	if n != nil && n.depth > maxDepth {
 		return pgerr.TooDeep()
@@ -89,7 +89,7 @@ func ReadQuery(wire string) (Query, error) {
 	return q, r.end()
 }
 
-// maxValue is how long any value can be.
+// maxValue is the maximum size of any value.
 const maxValue = 1<<30 - 1
 
 func short() error {
@@ -193,7 +193,7 @@ func (n *Node) Size() int {
 	return 1 + n.Left.Size() + n.Right.Size()
 }
 
-// Encode gives the stored form.
+// Encode returns the stored form.
 func (n *Node) Encode() []byte {
 	return n.append(binary.BigEndian.AppendUint32(nil, uint32(n.Size())))
 }
@@ -231,7 +231,7 @@ func (n *Node) append(dst []byte) []byte {
 // AppendText writes a query as tsqueryout does, with parentheses only where they are needed.
 func (n *Node) AppendText(dst []byte) []byte { return n.infix(dst, 0, false) }
 
-// infix writes a node below one of a priority; behind a phrase's operator, another phrase needs parentheses.
+// infix prints a node whose parent has precedence above. A phrase on the right of a phrase operator needs parentheses.
 func (n *Node) infix(dst []byte, above int, behind bool) []byte {
 	switch {
 	case n == nil:
@@ -289,7 +289,7 @@ func CompareQueries(a, b Query) int {
 	return a.compare(b)
 }
 
-// letters is what the words take, each with a byte that ends it.
+// letters returns the total length of the words, each with a terminator.
 func (n *Node) letters() int {
 	switch {
 	case n == nil:

@@ -9,13 +9,13 @@ import (
 	"datapunk/internal/fmath"
 )
 
-// Weights are what an occurrence counts, from D to A.
+// Weights has the value of an occurrence with each weight, from D to A.
 type Weights [4]float32
 
 // DefaultWeights are PostgreSQL's.
 var DefaultWeights = Weights{0.1, 0.2, 0.4, 1}
 
-// The bits that say by what a rank is divided.
+// The normalization flags, which select what a rank is divided by.
 const (
 	byLogLength = 1 << iota
 	byLength
@@ -46,7 +46,7 @@ func (d Document) matching(word *Node) Document {
 	return d[from:to]
 }
 
-// nodes are those with words, by word and each word once.
+// nodes returns the word nodes, sorted and without duplicate words.
 func (n *Node) nodes() []*Node {
 	var all []*Node
 	n.Each(func(n *Node) { all = append(all, n) })
@@ -54,8 +54,8 @@ func (n *Node) nodes() []*Node {
 	return slices.CompactFunc(all, func(a, b *Node) bool { return a.Word == b.Word })
 }
 
-// Rank is ts_rank: how often and with what weight the words are there, and under AND how close to each
-// other. Numbers are rounded where PostgreSQL does.
+// Rank implements ts_rank, which scores the frequency and weight of the words and, under AND, their proximity. It rounds where
+// PostgreSQL does.
 func (d Document) Rank(q Query, w Weights, method int32) float32 {
 	if len(d) == 0 || q == nil {
 		return 0
@@ -88,7 +88,7 @@ func (d Document) Rank(q Query, w Weights, method int32) float32 {
 	return rank
 }
 
-// nowhere stands for the place of a lexeme without one.
+// nowhere is the position assumed for a lexeme without one.
 var nowhere = []Place{MaxPosition}
 
 // list is a lexeme's places, or somewhere if it has none.
@@ -170,8 +170,8 @@ type occurrence struct {
 	words []*Node
 }
 
-// RankCover is ts_rank_cd: the density of the shortest parts of a document that have what a query asks for
-// (Clarke, Cormack and Tudhope, Relevance Ranking for One to Three Term Queries, 1999).
+// RankCover implements ts_rank_cd, the cover density ranking of Clarke, Cormack and Tudhope (Relevance Ranking for One to Three
+// Term Queries, 1999). It scores the shortest passages that match a query.
 func (d Document) RankCover(q Query, w Weights, method int32) float32 {
 	found := d.occurrences(q)
 	rank, distances, last, covers := 0.0, 0.0, 0.0, 0
@@ -272,7 +272,7 @@ func cover(q Query, found []occurrence, from int) (begin, end int, ok bool) {
 	}
 }
 
-// sighting is where the words of a query have been seen so far.
+// sighting has the positions at which each of a query's words has been seen so far.
 type sighting map[*Node][]int
 
 func (s sighting) add(o occurrence) {

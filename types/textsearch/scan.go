@@ -13,7 +13,7 @@ import (
 type scanner struct {
 	text  string
 	at    int
-	query bool // operators end a word, and places do not follow it
+	query bool // operators end a word, and no positions follow it
 	web   bool // so do double quotes, and the other signs mean nothing
 }
 
@@ -25,7 +25,7 @@ func (s *scanner) syntax() error {
 	return pgerr.Newf(pgerr.SyntaxError, "syntax error in %s: \"%s\"", kind, s.text)
 }
 
-// peek is the byte at hand, 0 at the end.
+// peek returns the current byte, or 0 at the end.
 func (s *scanner) peek() byte {
 	if s.at < len(s.text) {
 		return s.text[s.at]
@@ -33,7 +33,7 @@ func (s *scanner) peek() byte {
 	return 0
 }
 
-// space is the length of the white space at hand, 0 for anything else.
+// space returns the length of the current character if it is white space, and otherwise 0.
 func (s *scanner) space() int {
 	r, n := utf8.DecodeRuneInString(s.text[s.at:])
 	if n > 0 && ctype.IsSpace(r) {
@@ -48,7 +48,7 @@ func (s *scanner) skipSpace() {
 	}
 }
 
-// operator tells the signs that end a word in a query.
+// operator reports whether c ends a word in a query.
 func operator(c byte) bool { return strings.IndexByte("!&|()<", c) >= 0 && c != 0 }
 
 // word reads a word, quoted or not; there is none at the end of the text.
@@ -86,7 +86,7 @@ func (s *scanner) character(b *strings.Builder) {
 	s.at += n
 }
 
-// escape passes a backslash, behind which any character stands for itself.
+// escape skips a backslash, which makes the next character literal.
 func (s *scanner) escape() error {
 	if s.at++; s.at == len(s.text) {
 		return pgerr.Newf(pgerr.SyntaxError, "there is no escaped character: \"%s\"", s.text)
@@ -115,7 +115,7 @@ func (s *scanner) quoted() (string, error) {
 	return "", s.syntax()
 }
 
-// Parse reads a document as it is written: 'word':3,7A other.
+// Parse parses a tsvector, such as 'word':3,7A other.
 func Parse(text string) (Document, error) {
 	const bytesPerPosition = 64
 	if err := budget.Check(bytesPerPosition * int64(strings.Count(text, ","))); err != nil {
@@ -152,7 +152,7 @@ func Parse(text string) (Document, error) {
 	}
 }
 
-// place reads a position and its weight; more tells whether a comma follows.
+// place parses a position and its weight. more reports whether a comma follows.
 func (s *scanner) place() (p Place, more bool, err error) {
 	if c := s.peek(); c < '0' || c > '9' {
 		return 0, false, s.syntax()

@@ -2,9 +2,9 @@ package textsearch
 
 import "slices"
 
-// simplify removes the words that are not looked for, and operators that are left with one operand. A
-// phrase keeps the distances between the words that stay: before and behind are what its left and its right
-// neighbour have to add to theirs. They are the same for a part of which nothing stays.
+// simplify removes stop words, and operators that are left with one operand. A phrase keeps the distances between the remaining
+// words: before and behind are what its left and right neighbors must add to theirs. They are equal for a subtree that is
+// removed entirely.
 func (n *Node) simplify() (out *Node, before, behind int) {
 	switch n.Op {
 	case Word:
@@ -83,8 +83,8 @@ func (n *Node) Words() []string {
 	return slices.Compact(words)
 }
 
-// flat is a query whose ANDs and ORs have all their operands beside each other, sorted, so that parts
-// of them can be found. The first operand of others is the right one.
+// flat is a query in which nested ANDs and ORs are flattened and their operands sorted, so that subsets can be matched. For
+// other operators, the first operand is the right one.
 type flat struct {
 	node *Node // a word, or the operator alone
 	of   []*flat
@@ -170,7 +170,7 @@ func (n *Node) Sorted() Query {
 	return n.flatten().tree()
 }
 
-// Rewrite puts a query in the place of each part that equals target; a nil one takes the part away.
+// Rewrite replaces each subquery that equals target by another query, or removes it if that is nil.
 func (n *Node) Rewrite(target, by Query) Query {
 	if n == nil || target == nil {
 		return n
