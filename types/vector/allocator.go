@@ -13,7 +13,7 @@ const MaxBytes = threshold.BatchBytes
 
 const (
 	freeShare = 16 // a batch may take this fraction of the free memory
-	maxShare  = 2  // and the charge of an execution this one
+	maxShare  = 2  // and an execution may be charged this fraction
 )
 
 // Allocator accounts for the strings of the batches that flow between the operators and expression steps of one
@@ -28,7 +28,7 @@ type Allocator struct {
 
 	mu      sync.Mutex
 	used    int64
-	charged int64 // the part of used that the account knows
+	charged int64 // the part of used that is charged to the account
 	grown   budget.Growth
 }
 

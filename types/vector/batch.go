@@ -2,8 +2,8 @@ package vector
 
 import "datapunk/types"
 
-// Batch is rows: N of them in columns of equal length, of which Sel, if not nil,
-// names those that count, in order and each once.
+// Batch is N rows, stored by column. If the selection vector Sel is not nil, only the rows that it lists are part of the batch.
+// It lists them in order, each once.
 type Batch struct {
 	Cols []*Vector
 	N    int
@@ -28,7 +28,7 @@ func (b *Batch) Like() *Batch {
 	return like
 }
 
-// Rows is how many rows count.
+// Rows returns the number of selected rows.
 func (b *Batch) Rows() int {
 	if b.Sel != nil {
 		return len(b.Sel)
@@ -36,7 +36,7 @@ func (b *Batch) Rows() int {
 	return b.N
 }
 
-// Row is the place of the k-th row that counts.
+// Row returns the index of the k-th selected row.
 func (b *Batch) Row(k int) int {
 	if b.Sel != nil {
 		return int(b.Sel[k])
@@ -44,7 +44,7 @@ func (b *Batch) Row(k int) int {
 	return k
 }
 
-// Truncate keeps the first n rows that count.
+// Truncate keeps the first n selected rows.
 func (b *Batch) Truncate(n int) {
 	if b.Sel != nil {
 		b.Sel = b.Sel[:n]
@@ -53,7 +53,7 @@ func (b *Batch) Truncate(n int) {
 	}
 }
 
-// HeapBytes is the memory of the long values.
+// HeapBytes returns the memory used by the out-of-line values of all columns.
 func (b *Batch) HeapBytes() (n int) {
 	for _, v := range b.Cols {
 		n += v.HeapBytes()
@@ -99,7 +99,7 @@ func (b *Batch) Selection(buffer []int32) []int32 {
 	return Sequence(buffer, b.N)
 }
 
-// identity is 0, 1, 2 …, shared by everybody who needs the first n rows.
+// identity is the shared selection 0, 1, 2, ... of a full batch.
 var identity = func() []int32 {
 	rows := make([]int32, Size)
 	for i := range rows {
@@ -108,7 +108,7 @@ var identity = func() []int32 {
 	return rows
 }()
 
-// Sequence returns 0 to n-1, which must not be written; buffer is used past Size.
+// Sequence returns the selection 0 to n-1, which must not be written. It uses buffer only if n exceeds Size.
 func Sequence(buffer []int32, n int) []int32 {
 	if n <= Size {
 		return identity[:n]
@@ -120,7 +120,7 @@ func Sequence(buffer []int32, n int) []int32 {
 	return buffer
 }
 
-// IsSequence tells the first rows, all of them and in order, as Sequence gives them.
+// IsSequence reports whether sel is a prefix of the shared selection that Sequence returns.
 func IsSequence(sel []int32) bool { return len(sel) > 0 && &sel[0] == &identity[0] }
 
 // AppendRows copies the rows of src named by rows to the end of b.
@@ -135,7 +135,7 @@ func (b *Batch) AppendRows(src []*Vector, rows []int32) {
 // RowError is an evaluation error at one row: rows before it are good, and the
 // error is raised only when that row is asked for.
 type RowError struct {
-	Row int // place in the batch
+	Row int // index in the batch
 	Err error
 }
 

@@ -5,10 +5,10 @@ import (
 	"slices"
 )
 
-// Bitmap is a set of rows; beyond its length no bit is set.
+// Bitmap is a set of rows. Bits beyond its length are clear.
 type Bitmap []uint64
 
-// Get tells whether bit i is set.
+// Get reports whether bit i is set.
 func (b Bitmap) Get(i int) bool {
 	word := i >> 6
 	return word < len(b) && b[word]&(1<<(i&63)) != 0
@@ -38,7 +38,7 @@ func (b Bitmap) Clear(i int) {
 	}
 }
 
-// Any tells whether any bit is set.
+// Any reports whether any bit is set.
 func (b Bitmap) Any() bool {
 	for _, word := range b {
 		if word != 0 {
@@ -76,7 +76,7 @@ func (b Bitmap) Without(sel, out []int32) []int32 {
 	return out[:n]
 }
 
-// gather makes bit at+k that of row rows[k]&mask of src, or 1 if the row is negative. The map grows only for bits that are set.
+// gather sets bit at+k to bit rows[k]&mask of src, or to 1 if rows[k] is negative. The bitmap grows only for bits that are set.
 func (b *Bitmap) gather(at int, src Bitmap, rows []int32, mask int) {
 	for len(rows) > 0 {
 		n, word := min(64-at&63, len(rows)), uint64(0)
@@ -99,7 +99,7 @@ func (b Bitmap) clearRange(at, n int) {
 	}
 }
 
-// copyRange sets the bits from at on that src has from one row up to another.
+// copyRange ORs the bits [from, to) of src into b, starting at bit at.
 func (b *Bitmap) copyRange(at int, src Bitmap, from, to int) {
 	for w := from >> 6; w < min(len(src), (to+63)>>6); w++ {
 		for word := src[w]; word != 0; word &= word - 1 {

@@ -5,18 +5,19 @@ import (
 	"datapunk/types"
 )
 
-// Dictionary stands for a list of values, in which rows of vectors have their places: their codes (V5). What depends on a
-// row's value alone need be found only once for each code. The values themselves are in the vectors as ever.
+// Dictionary identifies a dictionary encoding, in which each row has a code that determines its value (V5). A result that
+// depends only on the value can be computed once for each code. The vectors still hold the values themselves.
 type Dictionary struct {
-	Len int // codes are below it
+	Len int // all codes are less than Len
 }
 
 type codes struct {
-	of     *Dictionary // nil: the rows have none
+	of     *Dictionary // nil if the rows have no codes
 	places []int32
 }
 
-// Codes gives the code of each row that has a value, NULL too. The dictionary is nil if the rows have none.
+// Codes returns the dictionary and each row's code, including those of null rows. The dictionary is nil if the rows have no
+// codes.
 func (v *Vector) Codes() (*Dictionary, []int32) {
 	if v.codes == nil || v.Const {
 		return nil, nil
@@ -24,7 +25,7 @@ func (v *Vector) Codes() (*Dictionary, []int32) {
 	return v.codes.of, v.codes.places
 }
 
-// Code gives room for the codes of all rows, which the caller is to fill in.
+// Code attaches a dictionary to the vector, and returns the slice of codes for the caller to fill.
 func (v *Vector) Code(d *Dictionary) []int32 {
 	if v.codes == nil {
 		v.codes = &codes{}
@@ -36,15 +37,15 @@ func (v *Vector) Code(d *Dictionary) []int32 {
 	return v.codes.places
 }
 
-// Uncode takes the codes away, before rows are added that have none.
+// Uncode removes the codes. It must be called before adding rows without codes.
 func (v *Vector) Uncode() {
 	if v.codes != nil {
 		v.codes.of = nil
 	}
 }
 
-// Choose sets each row i of sel to row at[i] of src. v is empty (Init). src is no constant and is never emptied: the two share
-// their bytes.
+// Choose sets each row i in sel to row at[i] of src. v must be freshly initialized. src must be flat and never be reset, since
+// v shares its bytes.
 func (v *Vector) Choose(src *Vector, sel, at []int32) {
 	v.AssumeRoom(0, Empty)
 	if nulls := src.Nulls; len(nulls) > 0 {
@@ -106,7 +107,7 @@ func (v *Vector) gatherCoded(to []View, src *Vector, codes, rows []int32) {
 	}
 }
 
-// beside is how many bytes of a view lie in a heap.
+// beside returns the number of bytes that the view's value takes in a heap.
 func (v *View) beside() int {
 	if v.Len <= inline {
 		return 0
@@ -114,8 +115,8 @@ func (v *View) beside() int {
 	return int(v.Len)
 }
 
-// Take is Gather into an empty vector that gets no other rows. The rows keep their codes. Their bytes are shared and not copied if
-// src is never emptied (still), or has only borrowed them itself.
+// Take is Gather into an empty vector that gets no other rows. It preserves dictionary codes. It shares the bytes instead of
+// copying them if src is never reset (still), or has only borrowed them itself.
 func (v *Vector) Take(src *Vector, rows []int32, still bool) {
 	v.AssumeRoom(len(rows), Empty)
 	src.AssumeRows(rows, 0)

@@ -6,7 +6,7 @@ import (
 	"datapunk/types"
 )
 
-// Piece is the rows From to To-1 of a vector that is no constant.
+// Piece is the rows [From, To) of a flat vector.
 type Piece struct {
 	Of       *Vector
 	From, To int
@@ -42,7 +42,7 @@ func Concatenate(t *types.Type, pieces []Piece) *Vector {
 	return v
 }
 
-// copyValues copies those of a piece as they lie in memory.
+// copyValues copies the raw values of a piece to v, starting at row at.
 func (v *Vector) copyValues(at int, p Piece) {
 	switch src, size := p.Of, int(widths[v.phys]); {
 	case v.phys != types.Numeric:

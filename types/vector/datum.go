@@ -89,7 +89,7 @@ func (v *Vector) DecodeDatum(i int, src []byte) (rest []byte, ok bool) {
 	return src[width:], true
 }
 
-// DatumLen is how many bytes the datum has that src begins with, or -1 if it is cut short.
+// DatumLen returns the length of the datum at the start of src, or -1 if it is truncated.
 func DatumLen(phys types.Phys, src []byte) int {
 	width := phys.Width()
 	switch phys {

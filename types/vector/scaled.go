@@ -2,23 +2,22 @@ package vector
 
 import "datapunk/types/numeric"
 
-// form is how a numeric column lies in memory.
+// form is the encoding of a numeric vector.
 type form uint8
 
 const (
-	decimals form = iota // numeric.Decimal, the layout that Of gives
+	decimals form = iota // numeric.Decimal, the layout that Of returns
 	open                 // nothing is written yet: the first value decides
-	scaled               // int64, all with the scale of the column
+	scaled               // int64 values with a common scale
 )
 
-// Scaled gives the values of a numeric column as integers, times ten to the power of -scale, if it
-// is held so: a column of numeric(15,2) comes from disk like this, and sums and products of such
-// columns stay so as long as they fit. Of turns it into decimals.
+// Scaled returns a numeric vector's values as integers to be multiplied by 10^-scale, if it has that encoding. A column such as
+// numeric(15,2) is read from disk in it, and sums and products keep it as long as they fit. Of converts the vector to decimals.
 func (v *Vector) Scaled() (values []int64, scale int, ok bool) {
 	return v.short, int(v.scale), v.form == scaled
 }
 
-// Number is row i's value of a numeric column, which stays as it lies: several goroutines may read it.
+// Number returns row i of a numeric vector. Unlike Of it does not change the encoding, so goroutines may call it concurrently.
 func (v *Vector) Number(i int) numeric.Decimal {
 	switch i = v.Index(i); v.form {
 	case scaled:
@@ -40,8 +39,8 @@ func (v *Vector) SetScaled(i int, value int64, scale int) {
 	}
 }
 
-// Scale makes a numeric column one of integers of a scale and gives their places, or nil if other
-// values are there.
+// Scale selects the scaled encoding and returns the integers for the caller to write. It returns nil if the vector already has
+// values in another encoding or scale.
 func (v *Vector) Scale(scale int) []int64 {
 	if v.form != open && (v.form != scaled || int(v.scale) != scale) {
 		return nil

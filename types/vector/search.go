@@ -6,8 +6,8 @@ import (
 	"datapunk/internal/simd"
 )
 
-// MayContain appends the rows of sel that may contain a needle, in a column of bytes that is no constant. Long values that follow each
-// other in one buffer, as those of a segment do, are searched as one text.
+// MayContain appends to out the rows of sel that may contain needle. v must be a flat vector of bytes. Out-of-line values that
+// are adjacent in one buffer, as those of a column segment are, are searched in a single pass.
 func (v *Vector) MayContain(out, sel []int32, needle string) []int32 {
 	text := v.consecutive(sel)
 	if text == nil {

@@ -1,24 +1,22 @@
-// Package vector holds a column of values in memory and a batch of columns: what
-// operators and functions work on.
+// Package vector defines the columnar data on which operators and functions work. A Vector is a column of values, and a Batch
+// is a set of rows as one Vector for each column.
 //
-// A Vector is Size values at the most, laid out as types.Phys says: a Go slice
-// for fixed-width values, 16-byte views into a heap of bytes for the rest (the
-// layout of Arrow's BinaryView, so that results can leave without a copy). Nulls
-// are a bitmap beside the values. A constant vector holds one value that stands
-// for every row.
+// A Vector normally holds at most Size values, in the layout that types.Phys names: a Go slice for fixed-width values, and
+// otherwise 16-byte views into a heap of bytes. The latter is Arrow's BinaryView layout, so results can be exported without a
+// copy. Nulls are in a separate bitmap. A constant vector holds one value for all rows; any other vector is called flat.
 //
 // Invariants:
 //
-//	V1  A vector's values may be written by its owner until the batch that holds
-//	    it is handed on; afterwards nobody writes it until the owner refills it.
-//	V2  The value under a null bit is unspecified but safe to read.
-//	V3  A View of a vector points into that vector's heap, which lives until the
-//	    vector is reset; whoever keeps a value longer copies it.
-//	V4  The numbers of a constant vector are decimals, not scaled: goroutines may share it.
-//	V5  Rows that have the same code in the same Dictionary have the same value, in whichever
-//	    vector they stand. Nobody writes to a vector that has codes, but by Init.
+//	V1  A vector's owner may write it until it passes on the batch. From then on, nobody writes it until the
+//	    owner refills it.
+//	V2  The value of a null row is unspecified, but safe to read.
+//	V3  A View points into its vector's heap, which is valid until the vector is reset. To keep a value
+//	    longer, copy it.
+//	V4  A constant numeric vector holds decimals, not scaled integers, so goroutines may share it.
+//	V5  Rows with the same code in the same Dictionary have the same value, even in different vectors.
+//	    A vector that has codes is not written until the next Init.
 //	V6  The bytes of a value never change, so Set and Gather share large ones (see Heap).
-//	V7  Only the rows that a count or a selection names mean anything, also in Nulls (see AssumeRows).
+//	V7  Only the rows that a count or a selection names are meaningful, also in Nulls (see AssumeRows).
 package vector
 
 import (
@@ -31,23 +29,23 @@ import (
 	"datapunk/types/numeric"
 )
 
-// Size is the rows of a full batch.
+// Size is the number of rows in a full batch.
 const Size = threshold.BatchRows
 
 // Vector is one column of values.
 type Vector struct {
 	Type  *types.Type
-	Const bool   // the value at 0 stands for every row
+	Const bool   // the value at index 0 applies to every row
 	Nulls Bitmap // set bits are nulls; nil means none
 
 	phys  types.Phys
 	form  form           // of a numeric column
 	scale uint16         // of short
 	data  unsafe.Pointer // the first value
-	cap   int            // values allocated
+	cap   int            // capacity, in values
 	heap  Heap           // bytes of views longer than 12
 	short []int64        // the values of a scaled column
-	codes *codes         // nil: it never had any
+	codes *codes         // dictionary codes; nil if it never had any
 }
 
 // New makes a vector for up to n values of a type.
@@ -62,7 +60,7 @@ func New(t *types.Type, n int) *Vector {
 	return v
 }
 
-// single makes a vector and the place of one value by one allocation. Whatever works row by row makes many of these.
+// single allocates a vector together with the space for one value. Row-at-a-time code creates many of these.
 func single(phys types.Phys) *Vector {
 	switch phys {
 	case types.Bytes:
@@ -107,12 +105,12 @@ func (v *Vector) Init(t *types.Type, n int) {
 		v.form = decimals
 	}
 	if v.phys == t.Phys && v.cap >= n && (v.data != nil || v.form == open) {
-		if stale && t.Phys == types.Bytes { // V2: what stands under a null may still be looked at
+		if stale && t.Phys == types.Bytes { // V2: the values of null rows must be safe to read
 			clear(Of[View](v))
 		}
 		return
 	}
-	if v.phys == t.Phys { // batches that grow step by step find room
+	if v.phys == t.Phys { // grow geometrically, for batches of increasing size
 		n = max(n, min(2*v.cap, Size))
 	}
 	n = max(n, 1)
@@ -130,7 +128,7 @@ func (v *Vector) Init(t *types.Type, n int) {
 		v.data = allocate[float32](n)
 	case types.Float64:
 		v.data = allocate[float64](n)
-	case types.Numeric: // when it is known how they lie
+	case types.Numeric: // allocated once the encoding is known
 		v.data = nil
 	case types.Interval:
 		v.data = allocate[datetime.Interval](n)
@@ -147,10 +145,10 @@ func allocate[T any](n int) unsafe.Pointer {
 	return unsafe.Pointer(unsafe.SliceData(make([]T, n)))
 }
 
-// Phys is the layout of the values.
+// Phys returns the physical layout of the values.
 func (v *Vector) Phys() types.Phys { return v.phys }
 
-// Cap is how many values there is room for.
+// Cap returns the number of values that the vector has room for.
 func (v *Vector) Cap() int { return v.cap }
 
 // Grow makes room for n values, keeping those there.
@@ -186,8 +184,8 @@ func (v *Vector) Grow(n int) {
 	}
 }
 
-// Of returns the values as a slice of T, which must have the size of the
-// layout's own type. Index 0 alone counts where v.Const.
+// Of returns the values as a slice of T, which must have the size of the layout's Go type. In a constant vector only index 0 is
+// meaningful. A scaled numeric vector is first converted to decimals.
 func Of[T any](v *Vector) []T {
 	if v.form != decimals {
 		v.widen()
@@ -195,7 +193,7 @@ func Of[T any](v *Vector) []T {
 	return unsafe.Slice((*T)(v.data), v.cap)
 }
 
-// Index is the place of row i's value: 0 in a constant vector.
+// Index returns the index of row i's value, which is 0 in a constant vector.
 func (v *Vector) Index(i int) int {
 	if v.Const {
 		return 0
@@ -212,13 +210,13 @@ func (v *Vector) Mask() int {
 	return -1
 }
 
-// Null tells whether row i is null.
+// Null reports whether row i is null.
 func (v *Vector) Null(i int) bool { return v.Nulls.Get(v.Index(i)) }
 
 // SetNull makes row i null.
 func (v *Vector) SetNull(i int) { v.Nulls.Set(i) }
 
-// view is row i's, of a column of bytes. Without Of, its callers are small enough to be inlined.
+// view returns the View of row i. It avoids Of, so that its callers are small enough to be inlined.
 func (v *Vector) view(i int) *View {
 	if v.Const {
 		i = 0
@@ -229,7 +227,7 @@ func (v *Vector) view(i int) *View {
 // Bytes returns row i's bytes, which must not be written (V3).
 func (v *Vector) Bytes(i int) []byte { return v.heap.bytes(v.view(i)) }
 
-// Len is how many bytes row i has.
+// Len returns the length of row i in bytes.
 func (v *Vector) Len(i int) int { return int(v.view(i).Len) }
 
 // String returns row i's bytes as a string that lives as long as the heap (V3).
@@ -246,7 +244,7 @@ func (v *Vector) SetString(i int, s string) {
 	v.heap.put(&Of[View](v)[i], unsafe.Slice(unsafe.StringData(s), len(s)))
 }
 
-// SetJoined makes row i of two pieces, which must not be v's own.
+// SetJoined sets row i to the concatenation of a and b, which must not point into v.
 func (v *Vector) SetJoined(i int, a, b []byte) {
 	view := &Of[View](v)[i]
 	place := v.heap.reserve(view, len(a)+len(b))
@@ -256,7 +254,7 @@ func (v *Vector) SetJoined(i int, a, b []byte) {
 	}
 }
 
-// Fill makes row i a string of n bytes, which write has to set.
+// Fill reserves n bytes for row i, and calls write to fill them.
 func (v *Vector) Fill(i, n int, write func(place []byte) error) error {
 	view := &Of[View](v)[i]
 	place := v.heap.reserve(view, n)
@@ -267,8 +265,8 @@ func (v *Vector) Fill(i, n int, write func(place []byte) error) error {
 	return err
 }
 
-// Extend puts b, which may be of v, behind the bytes of row i of a vector that has no other row. What is there is copied only
-// now and then.
+// Extend appends b, which may point into v, to row i. The vector must have no other row. The cost of copying is amortized, as
+// for append.
 func (v *Vector) Extend(i int, b []byte) {
 	view := &Of[View](v)[i]
 	if v.heap.extend(view, b) {
@@ -280,10 +278,10 @@ func (v *Vector) Extend(i int, b []byte) {
 	*view = v.heap.adopt(buffer)
 }
 
-// HeapBytes is the memory behind the views, or behind the long numerics that Set and Gather have copied.
+// HeapBytes returns the memory used by out-of-line strings, or by the large numerics that Set and Gather have copied.
 func (v *Vector) HeapBytes() int { return v.heap.size }
 
-// LentBytes is the memory behind the views that is somebody else's, as that of the rows which a scan has read.
+// LentBytes returns the size of the buffers that the vector borrows, for example from a scan.
 func (v *Vector) LentBytes() (n int) {
 	for _, b := range v.heap.buffers[:v.heap.lent] {
 		n += len(b)
@@ -291,7 +289,7 @@ func (v *Vector) LentBytes() (n int) {
 	return n
 }
 
-// NewConst makes a constant vector from row i of v; its memory is its own.
+// NewConst returns a constant vector with a copy of row i of v.
 func NewConst(v *Vector, i int) *Vector {
 	c := single(v.Type.Phys)
 	c.Type, c.form = v.Type, decimals // V4
@@ -300,7 +298,7 @@ func NewConst(v *Vector, i int) *Vector {
 	return c
 }
 
-// Consts makes constants of v's first n rows. They share what memory they can with v, which must not change any more.
+// Consts returns a constant vector for each of v's first n rows. They share memory with v, which must not change afterwards.
 func Consts(v *Vector, n int) []Vector {
 	if v.form != decimals {
 		v.widen() // V4
@@ -330,7 +328,8 @@ func Consts(v *Vector, n int) []Vector {
 	return out
 }
 
-// Slice returns rows of a flat vector, from a multiple of 64 on. It shares their memory, and must not be written or emptied.
+// Slice returns the rows [from, to) of a flat vector; from must be a multiple of 64. The result shares v's memory, and must not
+// be written or reset.
 func (v *Vector) Slice(from, to int) Vector {
 	s := Vector{Type: v.Type, phys: v.phys, form: v.form, scale: v.scale, cap: to - from, heap: v.heap}
 	s.Nulls = v.Nulls[min(from/64, len(v.Nulls)):min((to+63)/64, len(v.Nulls))]
@@ -344,7 +343,7 @@ func (v *Vector) Slice(from, to int) Vector {
 	return s
 }
 
-// widths are the bytes of a value in each layout.
+// widths has the size in bytes of a value in each layout.
 var widths = [...]uintptr{types.Void: 1, types.Bool: 1, types.Int16: 2, types.Int32: 4, types.Int64: 8, types.Float32: 4, types.Float64: 8,
 	types.Numeric: unsafe.Sizeof(numeric.Decimal{}), types.Interval: unsafe.Sizeof(datetime.Interval{}), types.TimeTZ: unsafe.Sizeof(datetime.TimeTZ{}),
 	types.Bytes: unsafe.Sizeof(View{})}
@@ -357,7 +356,7 @@ func NullConst(t *types.Type) *Vector {
 	return c
 }
 
-// Value makes a constant of a Go value of the layout's type.
+// Value returns a constant vector for a Go value of the layout's type.
 func Value[T any](t *types.Type, value T) *Vector {
 	c := New(t, 1)
 	c.Const = true
@@ -477,7 +476,7 @@ func gatherValues[T any](to, from []T, rows []int32, mask int) {
 	}
 }
 
-// SetRows is Set for some rows, each of which takes the value that it has in src.
+// SetRows copies the given rows of src to the same rows of v.
 func (v *Vector) SetRows(src *Vector, rows []int32) {
 	switch {
 	case src.Const && src.Null(0):

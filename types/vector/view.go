@@ -10,7 +10,7 @@ import (
 	"datapunk/types/numeric"
 )
 
-// inline is the longest value that lies in the view itself.
+// inline is the maximum length of a value that is stored in the View itself.
 const inline = 12
 
 // View is one byte string: its length, then either the bytes (up to 12) or
@@ -23,10 +23,11 @@ type View struct {
 	Offset uint32 // or bytes 8 to 11
 }
 
-// Inline tells whether the view has all bytes itself.
+// Inline reports whether the value is stored in the view itself.
 func (v *View) Inline() bool { return v.Len <= inline }
 
-// Words is the view as two numbers. Those of two inline views are the same if their bytes are; rows of no other view have them.
+// Words returns the view as two integers. Two inline views have the same words exactly if their values are equal, and no
+// out-of-line view has the words of an inline one.
 func (v *View) Words() (a, b uint64) {
 	return uint64(v.Len) | uint64(binary.LittleEndian.Uint32(v.Prefix[:]))<<32, uint64(v.Buffer) | uint64(v.Offset)<<32
 }
@@ -44,14 +45,14 @@ func (v *Vector) Prefetch(view *View) byte {
 type Heap struct {
 	buffers [][]byte
 	size    int
-	lent    int // so many of the first buffers are somebody else's
+	lent    int // the number of leading buffers that are borrowed
 
 	allocator *Allocator // or nil
 	charged   int
 }
 
-// firstBuffer and lastBuffer bound how a heap grows, in bytes: fast until it holds more than a few
-// values, since many vectors have one row.
+// The sizes of a heap's buffers, in bytes. They start small, since many vectors have one row, and grow quickly up to
+// fullerBuffer.
 const (
 	firstBuffer  = 32
 	fullerBuffer = 4 << 10
@@ -117,7 +118,7 @@ func (h *Heap) assign(v *View, src *Heap, from *View) {
 	}
 }
 
-// reset forgets the bytes, and tells whether there were any.
+// reset discards the heap's contents, and reports whether it had any.
 func (h *Heap) reset() bool {
 	if len(h.buffers) == 0 {
 		return false
@@ -159,7 +160,8 @@ func (h *Heap) put(v *View, b []byte) {
 	v.Prefix = prefix
 }
 
-// hold makes v a view of bytes that fit into it. They are moved as words, which may overlap: a call to copy so few takes longer.
+// hold stores a short value inline. It copies words, which may overlap, because that is faster than calling copy for so few
+// bytes.
 func (v *View) hold(b []byte) {
 	var first uint64
 	var rest uint32
@@ -177,8 +179,7 @@ func (v *View) hold(b []byte) {
 	binary.LittleEndian.PutUint32(place[8:], rest)
 }
 
-// reserve makes v a view of n bytes and returns their place. The prefix of a
-// long view is put's to set.
+// reserve makes v a view of n bytes, and returns them for writing. The caller must set the prefix of an out-of-line view.
 func (h *Heap) reserve(v *View, n int) []byte {
 	*v = View{Len: uint32(n)}
 	if n <= inline {
@@ -213,7 +214,7 @@ func (h *Heap) reserveLast(v *View, n int) []byte {
 	return h.buffers[last][v.Offset : int(v.Offset)+n : int(v.Offset)+n]
 }
 
-// Held returns a vector with the value of row i alone, in the same position. It stays as it is when v is filled again.
+// Held returns a vector that has only row i of v, at the same index. It stays valid when v is refilled.
 func (v *Vector) Held(i int) *Vector {
 	i = v.Index(i)
 	c := New(v.Type, i+1)
@@ -224,13 +225,14 @@ func (v *Vector) Held(i int) *Vector {
 	return c
 }
 
-// Lend gives a vector that has no bytes yet some of its own to look at, which nobody writes as long as it has them. Rows are
-// views of them that Lent makes.
+// Lend makes a vector with an empty heap borrow a buffer, which must not be written while the vector uses it. View.Lent then
+// points rows into the buffer.
 func (v *Vector) Lend(buffer []byte) {
 	v.heap.buffers, v.heap.lent = append(v.heap.buffers[:0], buffer[:len(buffer):len(buffer)]), 1
 }
 
-// borrow makes the views of another heap good in this one, which has no bytes yet. The other one may grow, but is never reset.
+// borrow makes the views of another heap valid in this one, which must be empty. The other heap may grow, but must never be
+// reset.
 func (h *Heap) borrow(of *Heap) {
 	h.buffers, h.lent = h.buffers[:0], len(of.buffers)
 	for _, b := range of.buffers {
@@ -238,7 +240,7 @@ func (h *Heap) borrow(of *Heap) {
 	}
 }
 
-// Lent makes v a view of a piece of what is lent.
+// Lent makes v a view of buffer[start:end], where buffer was passed to Vector.Lend.
 func (v *View) Lent(buffer []byte, start, end int) {
 	if end-start <= inline {
 		v.hold(buffer[start:end])
@@ -247,8 +249,8 @@ func (v *View) Lent(buffer []byte, start, end int) {
 	v.Len, v.Prefix, v.Buffer, v.Offset = uint32(end-start), [4]byte(buffer[start:]), 0, uint32(start)
 }
 
-// LentInTurn is Lent for pieces that follow each other: the first begins at start, and each has its end. A piece that is not within
-// the buffer leaves its view as it is.
+// LentInTurn calls Lent for consecutive values. The first begins at start, and value i ends at ends[i]. A value that is out of
+// bounds leaves its view unchanged.
 func LentInTurn(views []View, buffer []byte, start int64, ends []int64) {
 	views = views[:len(ends)]
 	for i, end := range ends {
@@ -263,8 +265,8 @@ func LentInTurn(views []View, buffer []byte, start int64, ends []int64) {
 	}
 }
 
-// SetInTurn copies values that follow each other in data to the first rows, all at once. Each has its length in four bytes of lengths,
-// little-endian. It returns the rest of data, or false if that is too short.
+// SetInTurn copies consecutive values from data to the first rows, with one copy. lengths has each value's length as 4
+// little-endian bytes. It returns the rest of data, or false if data is too short.
 func (v *Vector) SetInTurn(lengths, data []byte) (rest []byte, ok bool) {
 	views, total, longest := Of[View](v)[:len(lengths)/4], 0, uint32(0)
 	for i := range views {
@@ -293,7 +295,7 @@ func (v *Vector) SetInTurn(lengths, data []byte) (rest []byte, ok bool) {
 	return data[total:], true
 }
 
-// extend puts b behind the bytes of a view if they are the last of their buffer and there is room.
+// extend appends b to a view's value in place, if the value is at the end of its buffer and there is room.
 func (h *Heap) extend(v *View, b []byte) bool {
 	if v.Len <= inline {
 		return false
@@ -308,7 +310,7 @@ func (h *Heap) extend(v *View, b []byte) bool {
 	return true
 }
 
-// adopt makes a view of bytes in a buffer of their own, for a heap of one value: the other buffers are let go of.
+// adopt makes buffer the heap's only buffer, and returns a view of all of it. It is for a heap with a single value.
 func (h *Heap) adopt(buffer []byte) (v View) {
 	if len(buffer) <= inline {
 		v.hold(buffer)
@@ -332,7 +334,7 @@ func Compare(a *Vector, i int, b *Vector, j int) int {
 	return bytes.Compare(a.heap.bytes(x), b.heap.bytes(y))
 }
 
-// Equal tells whether two rows have the same bytes.
+// Equal reports whether two rows have the same bytes.
 func Equal(a *Vector, i int, b *Vector, j int) bool {
 	x, y := a.view(i), b.view(j)
 	if x.Len != y.Len || x.Prefix != y.Prefix {
