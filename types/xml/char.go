@@ -7,7 +7,7 @@ const blanks = " \t\n\r"
 
 func isBlank(c byte) bool { return c == ' ' || c == '\t' || c == '\n' || c == '\r' }
 
-// isChar tells the characters that XML has at all.
+// isChar reports whether r is a legal XML character.
 func isChar(r rune) bool {
 	return r >= 0x20 && r <= 0xd7ff || r == '\t' || r == '\n' || r == '\r' || r >= 0xe000 && r <= 0xfffd || r >= 0x10000 && r <= utf8.MaxRune
 }
@@ -26,7 +26,7 @@ func continuesName(r rune) bool {
 	return startsName(r) || r >= '0' && r <= '9' || r == '-' || r == '.' || r == 0xb7 || r >= 0x300 && r <= 0x36f || r >= 0x203f && r <= 0x2040
 }
 
-// nameLength is how many bytes of a text a name has at its start, without colons.
+// nameLength returns the length in bytes of the name without colons (NCName) at the start of a text.
 func nameLength(text string) int {
 	r, n := utf8.DecodeRuneInString(text)
 	if !startsName(r) || r == utf8.RuneError && n <= 1 {
@@ -35,12 +35,12 @@ func nameLength(text string) int {
 	return n + tokenLength(text[n:], false)
 }
 
-// tokenLength is how many bytes go on with a name.
+// tokenLength returns the length in bytes of the leading name characters.
 func tokenLength(text string, colons bool) int {
 	return lengthOf(text, func(r rune) bool { return continuesName(r) || r == ':' && colons })
 }
 
-// lengthOf is how many bytes the characters have for which fn holds.
+// lengthOf returns the length in bytes of the leading characters that satisfy fn.
 func lengthOf(text string, fn func(rune) bool) int {
 	at := 0
 	for at < len(text) {

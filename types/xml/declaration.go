@@ -6,7 +6,7 @@ import (
 	"golang.org/x/text/encoding/ianaindex"
 )
 
-// Declaration is what a text says of itself in <?xml …?>.
+// Declaration has the contents of an XML declaration, <?xml …?>.
 type Declaration struct {
 	Version, Encoding string
 	Standalone        Standalone
@@ -16,14 +16,14 @@ type Declaration struct {
 // Standalone is whether a document needs no declarations from elsewhere.
 type Standalone uint8
 
-// What a declaration may say of that.
+// The values of standalone.
 const (
 	Unsaid Standalone = iota
 	Yes
 	No
 )
 
-// ReadDeclaration reads the declaration of a text; problem tells what is wrong with it.
+// ReadDeclaration parses the XML declaration of a text. problem describes any error in it.
 func ReadDeclaration(text string) (d Declaration, problem string) {
 	rest, ok := strings.CutPrefix(text, "<?xml")
 	if !ok || rest != "" && continuesDeclared(rest) {
@@ -97,7 +97,7 @@ func ReadDeclaration(text string) (d Declaration, problem string) {
 	return d, ""
 }
 
-// continuesDeclared tells whether <?xml is only how the name of an instruction begins.
+// continuesDeclared reports whether <?xml is only the start of a processing instruction's name.
 func continuesDeclared(rest string) bool {
 	const latin = 0x100 // PostgreSQL takes all beyond for parts of names
 	for _, r := range rest {
@@ -141,7 +141,7 @@ func AppendText(dst []byte, value string) []byte {
 	return append(dst, rest...)
 }
 
-// Concat puts values behind each other.
+// Concat concatenates XML values, and merges their declarations.
 func Concat(values []string) string {
 	var whole Declaration
 	standalone, version := Yes, true
@@ -165,7 +165,7 @@ func Concat(values []string) string {
 	return string(AppendDeclaration(nil, whole)) + b.String()
 }
 
-// declaration reads that of a document, which is in UTF-8 whatever it says.
+// declaration parses a document's XML declaration. The text is UTF-8, whatever that declares.
 func (p *parser) declaration() {
 	p.at += len("<?xml")
 	p.skipBlanks()
@@ -239,7 +239,8 @@ func (p *parser) declaration() {
 	}
 }
 
-// declared reads ="…" behind a word, and tells whether it ends; length tells how much of a text is the value.
+// declared parses ="…" after a word, and reports whether the quote is closed. length returns the length of the value at the
+// start of a text.
 func (p *parser) declared(word string, length func(string) int) (value string, closed bool) {
 	p.at += len(word)
 	p.skipBlanks()

@@ -4,17 +4,17 @@ import (
 	"strings"
 )
 
-// dtd is what a document says of itself before its element.
+// dtd has the declarations of a document's DTD.
 type dtd struct {
 	entities, parameters map[string]*entity
 	defaults             map[string][]attribute // by element
 	spaces               map[string][]binding   // namespaces that elements have without declaring them
-	tokens               map[[2]string]bool     // attributes of elements whose values are words
+	tokens               map[[2]string]bool     // the attributes with tokenized types, by element and name
 	external, referred   bool                   // there may be declarations that are not read
 	standalone           bool
 	// notations and others are the declarations as they print.
 	notations, others strings.Builder
-	// How deep entities are within each other at the moment, how many were referred to, and what they grew the document by.
+	// The current nesting depth of entities, the number of references, and the bytes that they have added.
 	depth, references, grown int
 }
 
@@ -88,7 +88,7 @@ func (p *parser) doctype() {
 	p.add(&Node{Kind: Doctype, Name: name, Value: shown + ">"})
 }
 
-// declarations reads what is in a DTD, up to its bracket.
+// declarations parses the internal subset of a DTD, up to its closing bracket.
 func (p *parser) declarations() {
 	tree := p.node
 	p.node = nil // comments and instructions are no part of it here
@@ -135,7 +135,7 @@ func (p *parser) declare(words ...string) {
 	p.dtd.others.WriteString(">\n")
 }
 
-// spaced asks for a space.
+// spaced requires white space.
 func (p *parser) spaced(where string) {
 	if !p.skipBlanks() {
 		p.fault("Space required %s", where)
@@ -238,7 +238,7 @@ func (p *parser) entityDeclaration() {
 		return
 	}
 	p.at++
-	if len(p.faults.list) > 0 { // libxml2 has stopped to make anything of what it reads
+	if len(p.faults.list) > 0 { // after an error, libxml2 ignores what it reads
 		return
 	}
 	if *table == nil {
@@ -292,7 +292,7 @@ func (p *parser) entityValue() string {
 	}
 }
 
-// parameterReference reads %name; between declarations, and those that it stands for.
+// parameterReference parses %name; between declarations, and the declarations that it expands to.
 func (p *parser) parameterReference() {
 	p.at++
 	name := p.name()
@@ -353,7 +353,7 @@ func (p *parser) notation() {
 	p.dtd.notations.WriteString("<!NOTATION " + name + " " + id + " >\n")
 }
 
-// elementDeclaration reads <!ELEMENT …>. What it allows is not minded.
+// elementDeclaration parses <!ELEMENT …>. The content model is not enforced.
 func (p *parser) elementDeclaration() {
 	p.at += len("<!ELEMENT")
 	p.spaced("after 'ELEMENT'")
@@ -388,7 +388,7 @@ func (p *parser) elementDeclaration() {
 	p.declare("<!ELEMENT", name, model.String())
 }
 
-// model reads what an element may have in it: a list in parentheses of names and such lists.
+// model parses a content model: a parenthesized list of names and nested lists.
 func (p *parser) model(out *strings.Builder, depth int) bool {
 	const deepest = 128
 	if depth > deepest {

@@ -6,10 +6,10 @@ import (
 	"unicode/utf8"
 )
 
-// maxFaults is how many faults of a text are told; more are not looked for.
+// maxFaults is the number of errors after which parsing stops.
 const maxFaults = 100
 
-// faults are what was found wrong, with the lines around: those of all the texts that one document has.
+// faults has the errors, with their context lines, from all texts of one document.
 type faults struct {
 	list   []string
 	strict bool // about namespaces too
@@ -18,10 +18,10 @@ type faults struct {
 
 func (f *faults) text() string { return strings.Join(f.list, "\n") }
 
-// fault notes what makes the text no XML.
+// fault records a well-formedness error.
 func (p *parser) fault(format string, args ...any) { p.faultAt(p.at, format, args...) }
 
-// faultAt is a fault whose line is that of another place.
+// faultAt is like fault, with the context line of another offset.
 func (p *parser) faultAt(place int, format string, args ...any) {
 	if p.halted() {
 		return
@@ -33,26 +33,26 @@ func (p *parser) faultAt(place int, format string, args ...any) {
 	p.faults.list = append(p.faults.list, p.describe(place, fmt.Sprintf(format, args...)))
 }
 
-// unbound notes a fault of namespaces, which matters only where they do.
+// unbound records a namespace error, if namespaces are checked.
 func (p *parser) unbound(format string, args ...any) {
 	if p.faults.strict {
 		p.fault(format, args...)
 	}
 }
 
-// warning tells what is odd and no fault.
+// warning reports a warning.
 func (p *parser) warning(format string, args ...any) {
 	if p.faults.warn != nil && !p.halted() {
 		p.faults.warn(p.describe(p.at, fmt.Sprintf(format, args...)))
 	}
 }
 
-// halted tells whether the rest of the text is not to be read.
+// halted reports whether the rest of the text is not to be read.
 func (p *parser) halted() bool {
 	return p.stopped || len(p.faults.list) >= maxFaults || p.within != nil && p.within.halted()
 }
 
-// looped is the end of a text whose entities lead to themselves, or grow beyond reason.
+// looped stops parsing a text whose entities are recursive, or expand excessively.
 func (p *parser) looped() {
 	p.fault("Detected an entity reference loop")
 	for q := p; q != nil; q = q.within {
@@ -60,10 +60,10 @@ func (p *parser) looped() {
 	}
 }
 
-// shown is how many bytes of a line are shown.
+// shown is the number of bytes of a line that an error shows.
 const shown = 80
 
-// describe puts the line of the text under a message, and a mark under the place that was reached.
+// describe appends to a message the line of the text, and a caret under the current position.
 func (p *parser) describe(place int, message string) string {
 	text, at := p.text, p.at
 	byteAt := func(i int) byte {

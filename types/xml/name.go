@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// Name makes an SQL name an XML name: characters that it may not have become _xNNNN_. Without full, only what must be
-// changes; points: those are changed too.
+// Name maps a SQL identifier to an XML name, escaping invalid characters as _xNNNN_. full selects full rather than partial
+// escaping, and points also escapes periods.
 func Name(sql string, full, points bool) string {
 	var b strings.Builder
 	for i, r := range sql {

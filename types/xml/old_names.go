@@ -52,7 +52,7 @@ var oldStart = &unicode.RangeTable{LatinOffset: 4, R16: []unicode.Range16{
 	{0x3105, 0x312c, 1}, {0x4e00, 0x9fa5, 1}, {0xac00, 0xd7a3, 1},
 }}
 
-// oldRest are the digits and marks that names may have behind a letter.
+// oldRest has the digits and marks that may follow the first letter of a name.
 var oldRest = &unicode.RangeTable{LatinOffset: 2, R16: []unicode.Range16{
 	{0x30, 0x39, 1}, {0xb7, 0xb7, 1}, {0x2d0, 0x2d1, 1}, {0x300, 0x345, 1}, {0x360, 0x361, 1}, {0x387, 0x387, 1},
 	{0x483, 0x486, 1}, {0x591, 0x5a1, 1}, {0x5a3, 0x5b9, 1}, {0x5bb, 0x5bd, 1}, {0x5bf, 0x5bf, 1},
@@ -82,7 +82,7 @@ func oldStarts(r rune) bool { return r == '_' || r == ':' || unicode.Is(oldStart
 
 func oldContinues(r rune) bool { return r == '-' || r == '.' || oldStarts(r) || unicode.Is(oldRest, r) }
 
-// NameLength is how many bytes of an XPath expression a name has at its start, without colons.
+// NameLength returns the length in bytes of the name without colons at the start of an XPath expression.
 func NameLength(text string) int {
 	r, _ := utf8.DecodeRuneInString(text)
 	if r == ':' || !oldStarts(r) {

@@ -7,14 +7,14 @@ import (
 	"datapunk/internal/budget"
 )
 
-// maxDepth is how many elements may be within each other.
+// maxDepth limits the nesting of elements.
 const maxDepth = 256
 
 // maxNamespaces bounds the declarations in scope, which are searched for each name.
 const maxNamespaces = 10_000
 
-// parser reads one text: a document, content, or what an entity stands for. After a fault it goes on, to find others, where
-// libxml2 does.
+// parser parses one text: a document, content, or an entity's replacement text. Where libxml2 does, it continues after an error
+// to find others.
 type parser struct {
 	text string
 	at   int
@@ -22,34 +22,34 @@ type parser struct {
 	uncounted int
 	open      []opened
 	scope     []binding // the namespaces around
-	node      *Node     // to which what is read belongs; nil: no tree is made
+	node      *Node     // the parent of new nodes; nil if no tree is built
 	faults    *faults
 	dtd       *dtd
-	// stopped: the rest is not to be read; endless: because of its entities.
+	// stopped ends parsing. endless is set if entity expansion was the cause.
 	stopped, endless bool
-	// within is the text in whose quotes this one stands: it is shown where there is a fault.
+	// within is the parser of the text that quotes this one. Errors show that text.
 	within *parser
-	// inner: there is an element around.
+	// inner is set if the text is within an element.
 	inner bool
-	// replaces: entities in content are expanded, and default attributes added; else the tree refers to the entities.
+	// replaces expands entities in content, and adds default attributes. Otherwise the tree has entity references.
 	replaces bool
 	// growing is a text of several pieces, which are in grown.
 	growing *Node
 	grown   strings.Builder
 }
 
-// opened is an element whose end is to come.
+// opened is an element whose end tag has not been read yet.
 type opened struct {
 	prefix, name string
 	at           int // where it began
-	spaces       int // how many namespaces it declared
+	spaces       int // the number of namespaces that it declared
 }
 
 func newParser(text string) *parser {
 	return &parser{text: text, faults: &faults{}, dtd: &dtd{}, scope: []binding{{prefix: "xml", uri: xmlSpace}}}
 }
 
-// peek is the byte i places ahead, 0 behind the end.
+// peek returns the byte i positions ahead, or 0 after the end.
 func (p *parser) peek(i int) byte {
 	if p.at+i < len(p.text) {
 		return p.text[p.at+i]
@@ -57,7 +57,7 @@ func (p *parser) peek(i int) byte {
 	return 0
 }
 
-// next is the character at hand, 0 at the end.
+// next returns the current character and its length, or 0 at the end.
 func (p *parser) next() (rune, int) {
 	if p.at >= len(p.text) {
 		return 0, 0
@@ -67,7 +67,7 @@ func (p *parser) next() (rune, int) {
 
 func (p *parser) has(prefix string) bool { return strings.HasPrefix(p.text[p.at:], prefix) }
 
-// skipBlanks tells whether there were any.
+// skipBlanks skips white space, and reports whether there was any.
 func (p *parser) skipBlanks() bool {
 	from := p.at
 	for p.at < len(p.text) && isBlank(p.text[p.at]) {
@@ -163,7 +163,7 @@ func (p *parser) line(at int) int {
 	return 1 + strings.Count(p.text[:min(at, len(p.text))], "\n") - p.uncounted
 }
 
-// content reads what may stand within an element, up to the end tag of one around.
+// content parses element content, up to the end tag of an enclosing element.
 func (p *parser) content() {
 	around := len(p.open)
 	for p.at < len(p.text) && !p.halted() {
@@ -203,7 +203,7 @@ func (p *parser) add(n *Node) {
 	}
 }
 
-// addText makes text, or goes on with the text before.
+// addText adds a text node, or extends the previous one.
 func (p *parser) addText(text string) {
 	if p.node == nil || text == "" {
 		return

@@ -159,7 +159,7 @@ func (w *printer) text(text string) {
 	}
 }
 
-// AppendAttribute writes one as it stands in a start tag.
+// AppendAttribute appends an attribute as it appears in a start tag.
 func AppendAttribute(dst []byte, name, value string) []byte {
 	return appendQuoted(append(append(append(dst, ' '), name...), '='), value, true)
 }

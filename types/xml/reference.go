@@ -6,14 +6,14 @@ import (
 	"unicode/utf8"
 )
 
-// What entities may do: be within each other so deep, and make of a text so many times what was read of it, once it is long.
+// The limits on entities: their nesting depth, and the factor by which they may expand a text once it is long.
 const (
 	maxEntityDepth = 20
 	maxGrowth      = 10
 	longText       = 10_000_000
 )
 
-// entity is what a DTD calls by a name.
+// entity is an entity that a DTD declares.
 type entity struct {
 	name, text string
 	external   bool // its text is elsewhere, and never read
@@ -62,7 +62,8 @@ func (p *parser) reference() {
 	}
 }
 
-// entity reads a reference and finds what it is to, nil if that is one of the five or may be declared elsewhere.
+// entity parses an entity reference, and looks it up. It returns nil for the five predefined entities, and for one that may be
+// declared externally.
 func (p *parser) entity() (string, *entity) {
 	p.at++
 	name := p.name()
@@ -90,7 +91,7 @@ func (p *parser) entity() (string, *entity) {
 	return name, e
 }
 
-// follow reads what an entity stands for, if that is the first reference to it, and counts what it adds to the document.
+// follow parses an entity's replacement text at its first reference, and counts the bytes that it adds to the document.
 func (p *parser) follow(e *entity) {
 	if e.external {
 		return
@@ -104,7 +105,7 @@ func (p *parser) follow(e *entity) {
 	p.bounded(e)
 }
 
-// check reads what an entity stands for as the content that it has to be.
+// check verifies that an entity's replacement text is well-formed content.
 func (p *parser) check(e *entity) bool {
 	if p.dtd.depth >= maxEntityDepth {
 		p.looped()
@@ -133,7 +134,7 @@ func (p *parser) check(e *entity) bool {
 	return true
 }
 
-// bounded tells whether what an entity stands for is no more than a text may have.
+// bounded reports whether an entity's expansion is within the limits.
 func (p *parser) bounded(e *entity) bool {
 	outer := p
 	for outer.within != nil {
@@ -146,7 +147,7 @@ func (p *parser) bounded(e *entity) bool {
 	return false
 }
 
-// referred is what an entity stands for in an attribute's value.
+// referred returns the expansion of an entity reference in an attribute value.
 func (p *parser) referred() string {
 	name, e := p.entity()
 	if r, ok := predefined[name]; ok {

@@ -11,10 +11,10 @@ const (
 	xmlnsSpace = "http://www.w3.org/2000/xmlns/"
 )
 
-// binding is a prefix that stands for a namespace, "" for the default one.
+// binding binds a prefix to a namespace. The prefix "" is the default namespace.
 type binding struct{ prefix, uri string }
 
-// space finds what a prefix stands for.
+// space returns the namespace of a prefix.
 func (p *parser) space(prefix string) (string, bool) {
 	for _, b := range slices.Backward(p.scope) {
 		if b.prefix == prefix {
@@ -71,10 +71,10 @@ func (p *parser) local() string {
 	return p.text[p.at-n : p.at]
 }
 
-// attribute is one as it was written.
+// attribute is an attribute as written.
 type attribute struct{ prefix, name, value string }
 
-// startTag reads one, and tells whether its element goes on.
+// startTag parses a start tag, and reports whether the element has content.
 func (p *parser) startTag() bool {
 	tooDeep := func() bool {
 		p.fault("Excessive depth in document: %d use XML_PARSE_HUGE option", maxDepth)
@@ -118,7 +118,7 @@ func (p *parser) startTag() bool {
 	return true
 }
 
-// attributes reads those of an element, and puts the namespaces that it declares into scope.
+// attributes parses an element's attributes, and brings the namespaces that it declares into scope.
 func (p *parser) attributes(prefix, element string, around int) []attribute {
 	var list []attribute
 	declared := func(prefix string) bool {
@@ -205,7 +205,7 @@ func (p *parser) withDefaults(element string, list []attribute) []attribute {
 	return list
 }
 
-// compare finds attributes that are there twice, under one name or one namespace, and those without any.
+// compare reports duplicate attributes, by name or by namespace, and those with an unbound prefix.
 func (p *parser) compare(element string, list []attribute) {
 	names, spaces := map[[2]string]bool{}, map[[2]string]bool{}
 	for _, a := range list {
@@ -259,7 +259,7 @@ func join(prefix, name string) string {
 	return prefix + ":" + name
 }
 
-// value reads the value of an attribute; tokens: its type is one of words, whose spaces do not count.
+// value parses an attribute value. If tokens is set, the attribute has a tokenized type, and its spaces are normalized.
 func (p *parser) value(tokens bool) (string, bool) {
 	quote := p.peek(0)
 	if quote != '"' && quote != '\'' {
@@ -322,7 +322,7 @@ func (p *parser) mixed(b *strings.Builder, quote byte) {
 	}
 }
 
-// declares tells whether an element may declare a namespace so.
+// declares reports whether a namespace declaration is allowed.
 func (p *parser) declares(prefix, uri string) bool {
 	if uri == "" {
 		if prefix != "" {
@@ -360,7 +360,7 @@ func (p *parser) declares(prefix, uri string) bool {
 	return false
 }
 
-// checkURI tells whether text is a URI reference (RFC 3986), and whether it has a scheme.
+// checkURI reports whether text is a URI reference (RFC 3986), and whether it has a scheme.
 func checkURI(text string) (valid, absolute bool) {
 	colon := strings.IndexAny(text, ":/?#")
 	if colon > 0 && text[colon] == ':' {
@@ -420,7 +420,7 @@ func (p *parser) element(prefix, name string, list []attribute, spaces []binding
 	return e
 }
 
-// endTag reads that of the innermost element.
+// endTag parses the end tag of the innermost element.
 func (p *parser) endTag() {
 	last := p.open[len(p.open)-1]
 	p.at += 2
@@ -444,7 +444,7 @@ func (p *parser) endTag() {
 	}
 }
 
-// closes reads the name in an end tag, and tells whether it is the element's.
+// closes reads the name in an end tag, and reports whether it is the element's.
 func (p *parser) closes(e opened) (string, bool) {
 	full := join(e.prefix, e.name)
 	if rest, ok := strings.CutPrefix(p.text[p.at:], full); ok && rest != "" && (rest[0] == '>' || isBlank(rest[0])) {

@@ -35,7 +35,7 @@ func (p *parser) characters() {
 	p.at = i
 }
 
-// wide goes on with text that is more than ASCII.
+// wide continues with text that has non-ASCII characters.
 func (p *parser) wide() {
 	from := p.at
 	for p.at < len(p.text) {
@@ -67,7 +67,7 @@ func (p *parser) wide() {
 	p.addText(p.text[from:p.at])
 }
 
-// lines makes all ends of lines what XML has for them.
+// lines normalizes line endings as XML requires.
 func lines(text string) string {
 	if strings.IndexByte(text, '\r') < 0 {
 		return text
@@ -75,7 +75,7 @@ func lines(text string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
 }
 
-// clip is the first bytes of what a fault is about.
+// clip truncates a text for an error message.
 func clip(text string) string {
 	const most = 50
 	if len(text) <= most {
@@ -131,7 +131,8 @@ func (p *parser) comment() {
 	}
 }
 
-// unfinished is what a fault tells of an open comment: its text where that is more than ASCII, but for the last characters.
+// unfinished returns the part of an unterminated comment that an error quotes: its text without the last characters, if that is
+// not ASCII.
 func unfinished(text string) string {
 	const held = 2
 	wide := strings.IndexFunc(text, func(r rune) bool { return r >= utf8.RuneSelf })

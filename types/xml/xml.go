@@ -1,16 +1,16 @@
-// Package xml is the type xml: what well-formed documents and content are, the tree of one, and how parts of it
-// print. It answers as PostgreSQL does with libxml2, down to the details of errors.
+// Package xml implements the xml type. It checks that documents and content are well-formed, parses them into trees, and
+// serializes nodes. It behaves like PostgreSQL with libxml2, including the details of errors.
 //
 //	parse, tag, text, reference, doctype   text → tree, or what is wrong with it
 //	declaration                            <?xml version="1.0" …?>, which PostgreSQL keeps, drops and writes itself
 //	print                                  nodes → text
 //	name                                   SQL names ↔ XML names
 //
-// A value of the type is the text it was read from, which was checked.
+// An xml value is stored as its validated input text.
 //
-// Invariants: nothing outside the text is ever read, whatever its entities and DTDs name; elements and entities
-// within each other are bounded (maxDepth, maxEntityDepth), and so is what entities grow to: time and memory are
-// those of the text; a tree is not changed once read, and any number of goroutines may look at it.
+// Invariants: external entities and DTDs are never read. The nesting of elements and entities is limited (maxDepth,
+// maxEntityDepth), as is entity expansion, so time and memory are proportional to the input. A parsed tree is immutable, and
+// safe for concurrent use.
 package xml
 
 import (
@@ -19,7 +19,7 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// Kind is what a node is.
+// Kind is the type of a node.
 type Kind uint8
 
 // The kinds of node.
@@ -32,14 +32,14 @@ const (
 	Comment
 	Instruction
 	Doctype
-	Reference // to an entity of the DTD: a leaf, whose Value is what it stands for
+	Reference // a reference to an entity of the DTD; a leaf whose Value is the replacement text
 	Namespace // of an element, as the namespace axis has it: Name is the prefix, Value the URI
 )
 
 // Node is one node of a document.
 type Node struct {
 	Kind Kind
-	// Prefix and Name are those of an element or attribute; of an instruction Name is the target.
+	// Prefix and Name name an element or attribute. For a processing instruction, Name is the target.
 	Prefix, Name string
 	Space        string // the URI of the namespace
 	Value        string // of a leaf
@@ -53,7 +53,7 @@ type Node struct {
 	Place int // among the parent's children
 }
 
-// Text is what is left of a node without its markup.
+// Text returns a node's string value, without markup.
 func (n *Node) Text() string {
 	switch n.Kind {
 	case Document, Element:
@@ -80,8 +80,8 @@ func (n *Node) appendText(b *strings.Builder) {
 	}
 }
 
-// Check tells whether text is a well-formed document, or else content: what may stand within an element. warn is told what is odd
-// about it, nil is nobody to tell.
+// Check returns an error unless text is a well-formed document or, if document is false, well-formed content. warn receives
+// warnings, and may be nil.
 func Check(text string, document bool, warn func(string)) error {
 	code, message := pgerr.InvalidXmlContent, "invalid XML content"
 	if document {
@@ -112,7 +112,7 @@ func Check(text string, document bool, warn func(string)) error {
 	return nil
 }
 
-// Read gives the tree of a document, whose namespaces are minded too. warn is told what is odd about it.
+// Read parses a document into a tree, and also checks its namespaces. warn receives warnings.
 func Read(text string, warn func(string)) (*Node, error) {
 	if err := reserveTree(text); err != nil {
 		return nil, err
@@ -152,8 +152,7 @@ func number(n *Node) {
 	visit(n)
 }
 
-// hasDoctype tells whether a text begins as a document with a DTD does: with spaces, comments and instructions
-// before it.
+// hasDoctype reports whether a text starts with a DTD, after any spaces, comments and processing instructions.
 func hasDoctype(text string) bool {
 	for {
 		text = strings.TrimLeft(text, blanks)
