@@ -12,13 +12,13 @@ type call struct {
 	args         []expression
 }
 
-// function is one of the standard: it takes least to most arguments.
+// function is a function of the core library. It takes from least to most arguments.
 type function struct {
 	least, most int
 	run         func(at place, args []Value) (Value, error)
 }
 
-// endless is for functions of any number of arguments.
+// endless is the maximum for a function with any number of arguments.
 const endless = 1 << 30
 
 var functions map[string]function
@@ -86,7 +86,7 @@ func (at place) among(n int, missing Fault) (Value, error) {
 
 func blank(r rune) bool { return r == ' ' || r == '\t' || r == '\n' || r == '\r' }
 
-// orNode is the one argument, or without it the node at hand.
+// orNode returns the single argument, or the context node if there is none.
 func orNode(at place, args []Value) Value {
 	if len(args) > 0 {
 		return args[0]
@@ -165,7 +165,7 @@ func after(s, t string) Value {
 	return ofText(found)
 }
 
-// substring has the characters whose places, from 1, lie between two numbers that are rounded.
+// substring returns the characters whose 1-based positions are between two rounded numbers.
 func substring(_ place, args []Value) (Value, error) {
 	from := math.Floor(args[1].number() + 0.5)
 	to := math.Inf(1)
@@ -201,7 +201,7 @@ func translate(_ place, args []Value) (Value, error) {
 	}, args[0].String())), nil
 }
 
-// lang tells whether the language of the node is one or a kind of it.
+// lang reports whether the context node's language is the given one, or a sublanguage of it.
 func lang(at place, args []Value) (Value, error) {
 	asked := args[0].String()
 	for n := at.node; n != nil; n = n.Parent {

@@ -153,7 +153,7 @@ func (r *run) equal(x, y Value, not bool) (Value, error) {
 	return ofTruth(false), nil
 }
 
-// ordered is < and its kin, which compare numbers.
+// ordered evaluates <, <=, > and >=, which compare numbers.
 func (r *run) ordered(x, y Value, sign string) (Value, error) {
 	if x.Kind == Nodes && y.Kind == Truth {
 		x = ofTruth(x.truth())

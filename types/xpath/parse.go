@@ -25,7 +25,7 @@ func Parse(text string) (*Path, error) {
 	return &Path{top}, nil
 }
 
-// parser reads the grammar of the standard from left to right. After a fault nothing is read any more.
+// parser is a recursive descent parser. It stops at the first error.
 type parser struct {
 	text  string
 	at    int
@@ -53,7 +53,7 @@ func (p *parser) blanks() {
 	}
 }
 
-// take skips a word that is next, and the spaces behind it.
+// take skips a word and the following spaces, if that word is next.
 func (p *parser) take(word string) bool {
 	if !strings.HasPrefix(p.text[p.at:], word) {
 		return false
@@ -132,7 +132,7 @@ func (p *parser) union() expression {
 	return u
 }
 
-// path reads a location, or a primary expression with steps behind it.
+// path parses a location path, or a primary expression followed by steps.
 func (p *parser) path() expression {
 	p.blanks()
 	c := p.peek(0)
@@ -165,14 +165,14 @@ func (p *parser) path() expression {
 	return l
 }
 
-// startsStep tells whether a step is next behind the root.
+// startsStep reports whether a step follows the root.
 func (p *parser) startsStep() bool {
 	c := p.peek(0)
 	const times, divided = 0xd7, 0xf7 // among the letters of Latin-1, as which bytes are seen here
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= 0xc0 && c != times && c != divided || c == '_' || c == '.' || c == '@' || c == '*'
 }
 
-// primary tells what is no step: a text, a number, a call, or something in parentheses.
+// primary reports whether a primary expression is next: a string, a number, a call or parentheses.
 func (p *parser) primary() bool {
 	switch c := p.peek(0); {
 	case c == '$' || c == '(' || c == '"' || c == '\'' || c >= '0' && c <= '9', c == '.' && p.peek(1) >= '0' && p.peek(1) <= '9':
@@ -249,7 +249,7 @@ func (p *parser) literal() string {
 	return p.text[p.at-n-1 : p.at-1]
 }
 
-// control tells characters that XML does not have.
+// control reports whether c is a control character that XML forbids.
 func control(c rune) bool { return c < ' ' && c != '\t' && c != '\n' && c != '\r' }
 
 func (p *parser) call() expression {

@@ -29,7 +29,7 @@ var axes = map[string]axis{"child": child, "attribute": attribute, "self": self,
 	"ancestor-or-self": ancestorOrSelf, "descendant": descendant, "descendant-or-self": descendantOrSelf, "following": following,
 	"following-sibling": followingSibling, "preceding": preceding, "preceding-sibling": precedingSibling, "namespace": namespace}
 
-// test is which nodes of an axis a step takes.
+// test is a node test, which selects among the nodes of an axis.
 type test struct {
 	kind         testKind
 	prefix, name string
@@ -52,9 +52,9 @@ type step struct {
 	predicates []expression
 }
 
-// location is steps from a node, or from those of an expression.
+// location is a location path: steps from a node, or from the result of an expression.
 type location struct {
-	from  expression // nil: the node at hand
+	from  expression // nil means the context node
 	steps []step
 }
 
@@ -139,7 +139,7 @@ func (r *run) uri(prefix string) (string, bool) {
 	return uri, ok
 }
 
-// filter leaves those of the nodes for which all predicates hold, in place. A number is a position.
+// filter keeps the nodes that satisfy all predicates, in place. A numeric predicate selects a position.
 func (r *run) filter(nodes []*xml.Node, predicates []expression) ([]*xml.Node, error) {
 	for _, p := range predicates {
 		size := len(nodes)
@@ -252,7 +252,7 @@ func (r *run) along(a axis, n *xml.Node, fn func(*xml.Node)) {
 	}
 }
 
-// below calls fn for what is in a node, in order.
+// below calls fn for the descendants of a node, in document order.
 func below(n *xml.Node, fn func(*xml.Node)) {
 	for _, c := range n.Children {
 		fn(c)
@@ -260,7 +260,7 @@ func below(n *xml.Node, fn func(*xml.Node)) {
 	}
 }
 
-// above calls fn for a node and what is in it, the last first.
+// above calls fn for a node and its descendants, in reverse document order.
 func above(n *xml.Node, fn func(*xml.Node)) {
 	for _, c := range slices.Backward(n.Children) {
 		above(c, fn)
@@ -268,8 +268,8 @@ func above(n *xml.Node, fn func(*xml.Node)) {
 	fn(n)
 }
 
-// namespaces are the nodes of those that hold for an element: that of the prefix xml, and the declared ones, the outermost and
-// last first.
+// namespaces returns the namespace nodes in scope for an element: that of the prefix xml, and then the declared ones, outermost
+// and last declared first.
 func (r *run) namespaces(n *xml.Node) []*xml.Node {
 	if list, ok := r.made[n]; ok {
 		return list

@@ -8,7 +8,7 @@ import (
 	"datapunk/types/xml"
 )
 
-// Kind is what a value is.
+// Kind is the type of a value.
 type Kind uint8
 
 // The kinds of value.
@@ -19,7 +19,7 @@ const (
 	Truth
 )
 
-// Value is what an expression gives.
+// Value is the result of an expression.
 type Value struct {
 	Kind   Kind
 	Nodes  []*xml.Node
@@ -75,7 +75,7 @@ func (v Value) truth() bool {
 	return v.Text != ""
 }
 
-// significant is how many digits of a number are written.
+// significant is the number of significant digits with which a number is printed.
 const significant = 15
 
 // FormatNumber writes a number as XPath does.
@@ -151,6 +151,6 @@ func readNumber(text string) (n float64, length int) {
 		}
 		at = end
 	}
-	n, _ = strconv.ParseFloat(plain+exponent, 64) // what is too large is infinite
+	n, _ = strconv.ParseFloat(plain+exponent, 64) // an overflow yields infinity
 	return n, at
 }

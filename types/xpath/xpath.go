@@ -1,5 +1,5 @@
-// Package xpath is XPath 1.0: what an expression finds in a document of package xml. Where the standard leaves room, and in how
-// numbers are read and written, it does as libxml2 does, which PostgreSQL uses.
+// Package xpath evaluates XPath 1.0 expressions on the documents of package xml. Where the standard leaves a choice, and in
+// parsing and printing numbers, it follows libxml2, which PostgreSQL uses.
 //
 //	parse      text → nodes
 //	step       the way along an axis, with tests and predicates
@@ -7,8 +7,7 @@
 //	function   count(), string() …
 //	value      node sets, texts, numbers and truth values, and what becomes of one as another
 //
-// Invariants: expressions within each other are bounded (maxDepth); a Path is not changed once parsed, and any number of
-// goroutines may run it.
+// Invariants: the nesting of expressions is limited (maxDepth). A parsed Path is immutable, and safe for concurrent use.
 package xpath
 
 import (
@@ -17,7 +16,7 @@ import (
 	"datapunk/types/xml"
 )
 
-// Fault is why an expression is none, or has no value.
+// Fault is an error in parsing or evaluating an expression.
 type Fault string
 
 func (f Fault) Error() string { return string(f) }
@@ -43,7 +42,7 @@ const (
 	tooLong      Fault = "Expression is longer than 1 MB"
 )
 
-// maxDepth is how many expressions may be within each other.
+// maxDepth limits the nesting of expressions.
 const maxDepth = 1000
 
 // Path is an expression that was read.
@@ -62,21 +61,21 @@ type run struct {
 	made      map[*xml.Node][]*xml.Node
 }
 
-// place is a node, and where among others it is, that an expression is about. Outside of predicates it has no position (0).
+// place is the evaluation context: a node and its position. Outside of predicates the position is 0.
 type place struct {
 	*run
 	node           *xml.Node
 	position, size int
 }
 
-// Run finds what an expression is for a node. spaces are the namespaces of its prefixes; interrupt is asked now and then
-// whether to go on. The nodes that it gives are in the order of the document.
+// Run evaluates an expression for a context node. spaces maps its prefixes to namespaces, and interrupt is called at intervals
+// to check for cancellation. Nodes are returned in document order.
 func (p *Path) Run(node *xml.Node, spaces map[string]string, interrupt func() error) (Value, error) {
 	r := &run{spaces: spaces, interrupt: interrupt, made: map[*xml.Node][]*xml.Node{}}
 	return p.top.eval(place{run: r, node: node})
 }
 
-// look counts nodes, and stops a run that is to stop.
+// look counts visited nodes, and checks for cancellation at intervals.
 func (r *run) look(nodes int) error {
 	const often = 1 << 12
 	before := r.looked / often
