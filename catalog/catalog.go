@@ -40,8 +40,8 @@ type Snapshot interface {
 	Find(desc.Lookup) desc.Object
 	// All lists the objects of a class, in order of OID.
 	All(class types.OID) iter.Seq[desc.Object]
-	// Own iterates over all objects of the database, in no particular order. It excludes shared objects.
-	Own() iter.Seq[desc.Object]
+	// LocalObjects iterates over all objects of the database, in no particular order. It excludes shared objects.
+	LocalObjects() iter.Seq[desc.Object]
 	// Count returns the number of objects of a class.
 	Count(class types.OID) int
 	// Dependents returns the objects that depend on the given one. If its Sub is 0, that includes dependents of any of its
@@ -54,17 +54,17 @@ type Snapshot interface {
 	Role(types.OID) *desc.Role
 	// RelationNamed finds a relation in a schema.
 	RelationNamed(schema types.OID, name string) *desc.Relation
-	// Holder returns the relation that owns the constraint, column default or rule with the given OID, or nil.
-	Holder(types.OID) *desc.Relation
+	// OwningRelation returns the relation that owns the constraint, column default or rule with the given OID, or nil.
+	OwningRelation(types.OID) *desc.Relation
 	// HasConstraint reports whether any table or domain in a schema has a constraint with the given name.
 	HasConstraint(schema types.OID, name string) bool
-	// Stored returns the table whose rows are in the given storage, or nil.
-	Stored(storage uint32) *desc.Relation
+	// RelationByStorage returns the table whose rows are in the given storage, or nil.
+	RelationByStorage(storage uint32) *desc.Relation
 	// Type finds any type: built in, a table's row type, or user-defined.
 	Type(types.OID) *types.Type
 	TypeNamed(schema types.OID, name string) *types.Type
-	// Typing returns an opaque, comparable token. Two snapshots with equal tokens have the same types.
-	Typing() any
+	// TypesToken returns an opaque, comparable token. Two snapshots with equal tokens have the same types.
+	TypesToken() any
 
 	// Memo caches a value that is expensive to derive from a snapshot. It calls make once for each key and state of the
 	// catalog, and returns that result from then on.
@@ -92,10 +92,10 @@ type RoutineRecorder interface {
 type Store interface {
 	// Latest returns the newest committed snapshot of a database. For database 0 it has only the shared objects.
 	Latest(database types.OID) (Snapshot, error)
-	// WithLeaving adapts a snapshot for a transaction that reads at an earlier timestamp: tables keep the partitions whose
+	// WithDetachingPartitions adapts a snapshot for a transaction that reads at an earlier timestamp: tables keep the partitions whose
 	// DETACH CONCURRENTLY began after it (desc.Relation.Left). at returns that timestamp, and is called only if there are such
 	// partitions.
-	WithLeaving(of Snapshot, at func() uint64) Snapshot
+	WithDetachingPartitions(of Snapshot, at func() uint64) Snapshot
 	// Version changes with every committed change of any database.
 	Version() uint64
 	// Await blocks until Version differs from the given version, or ctx ends.
@@ -111,15 +111,15 @@ type Store interface {
 	// HoldCommits waits for the transactions that are committing changes to a database's catalog, and keeps others from
 	// starting to do so until txn ends.
 	HoldCommits(ctx context.Context, txn kv.Txn, database types.OID) error
-	// Then returns the catalog of a database as seen by a historical or pinned view.
-	Then(ctx context.Context, view kv.View, database types.OID) (Snapshot, error)
-	// Forget removes a dropped database's objects.
-	Forget(ctx context.Context, txn kv.Txn, database types.OID) error
+	// SnapshotAt returns the catalog of a database as seen by a historical or pinned view.
+	SnapshotAt(ctx context.Context, view kv.View, database types.OID) (Snapshot, error)
+	// DropDatabase removes a dropped database's objects.
+	DropDatabase(ctx context.Context, txn kv.Txn, database types.OID) error
 }
 
-// Overtaken returns the serialization failure for a change that is based on a version of an object which a concurrent
+// ConcurrentUpdateError returns the serialization failure for a change that is based on a version of an object which a concurrent
 // transaction has replaced.
-func Overtaken() error {
+func ConcurrentUpdateError() error {
 	return pgerr.New(pgerr.TRSerializationFailure, "tuple concurrently updated").
 		WithDetail("Another transaction has changed the catalog while this statement ran.").WithHint("The transaction might succeed if retried.")
 }
@@ -145,9 +145,9 @@ type Writer interface {
 	// committed change.
 	Put(ctx context.Context, object desc.Object) error
 	Delete(ctx context.Context, id desc.ID) error
-	// PutOff lets Put buffer further versions of an object that the transaction has already written, since each write stores
+	// DeferWrites lets Put buffer further versions of an object that the transaction has already written, since each write stores
 	// the whole descriptor. The caller must call Flush before the transaction commits or is prepared.
-	PutOff()
+	DeferWrites()
 	// Flush writes the last version of each buffered object. The transaction must not roll back to a savepoint afterwards.
 	Flush(ctx context.Context) error
 	// Mark and RollbackTo implement savepoints: RollbackTo discards the changes that were made after Mark returned mark.

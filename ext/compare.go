@@ -24,7 +24,7 @@ func Compare(t function.Table, prefix string) {
 func ComparePatterns(t function.Table, prefix string) {
 	order := func(c *function.Call, a *vector.Vector, i int, b *vector.Vector, j int) int {
 		f := a.Type.Root().Form
-		return strings.Compare(f.Compared(a.String(i)), f.Compared(b.String(j)))
+		return strings.Compare(f.SortKey(a.String(i)), f.SortKey(b.String(j)))
 	}
 	for _, op := range []loop.Op{loop.LT, loop.LE, loop.GT, loop.GE} {
 		impl := loop.Compare(op, order)

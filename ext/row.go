@@ -71,7 +71,7 @@ func calendarRowOf(style *format.Context, columns []*vector.Vector, i int) Row {
 const postgresEpoch = 946684800
 
 func valueOf(style *format.Context, v *vector.Vector, i int) any {
-	switch v.Type.Undomained().OID {
+	switch v.Type.BaseType().OID {
 	case types.OIDBool:
 		return vector.Of[bool](v)[i]
 	case types.OIDInt2:

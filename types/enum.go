@@ -46,8 +46,8 @@ func (t *Type) SetLabels(labels []Label) {
 	})
 }
 
-// Alike reports whether two versions of a type have the same definition.
-func (t *Type) Alike(other *Type) bool {
+// SameDefinition reports whether two versions of a type have the same definition.
+func (t *Type) SameDefinition(other *Type) bool {
 	a, b := *t, *other
 	a.SetLabels(nil)
 	b.SetLabels(nil)

@@ -64,8 +64,8 @@ func FormNamed(name string) *Type {
 // Number reports whether values are stored and compared as int8. f may be nil.
 func (f *Form) Number() bool { return f != nil && f.ReadNumber != nil }
 
-// Compared returns the sort key of a value, or the value itself if the type has no Key.
-func (f *Form) Compared(value string) string {
+// SortKey returns the sort key of a value, or the value itself if the type has no Key.
+func (f *Form) SortKey(value string) string {
 	if f.Key == nil {
 		return value
 	}

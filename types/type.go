@@ -209,14 +209,14 @@ func (t *Type) Collatable() bool { return t.Collation != 0 }
 // Root returns the type that determines how values are stored, compared and printed. It looks through domains, and from a
 // user-defined base type to the type that implements it.
 func (t *Type) Root() *Type {
-	if t = t.Undomained(); t.Like != nil {
+	if t = t.BaseType(); t.Like != nil {
 		return t.Like
 	}
 	return t
 }
 
-// Undomained returns the base type under all domains. Functions and operators are resolved by it.
-func (t *Type) Undomained() *Type {
+// BaseType returns the base type under all domains. Functions and operators are resolved by it.
+func (t *Type) BaseType() *Type {
 	for t.Kind == Domain {
 		t = t.Base
 	}

@@ -103,7 +103,7 @@ func containsType(s catalog.Snapshot, t *types.Type, wanted types.OID) bool {
 	if t == nil || t.OID < desc.FirstUser {
 		return false
 	}
-	t = t.Undomained()
+	t = t.BaseType()
 	switch d, _ := s.Get(desc.ClassType, t.OID).(*desc.Type); {
 	case t.OID == wanted:
 		return true

@@ -137,7 +137,7 @@ func (r *reader) text(source string) {
 		return words[name] || strings.ContainsFunc(name, separatesWords) && strings.Contains(source, strings.ReplaceAll(name, `"`, `""`))
 	}
 	r.unknown = r.unknown || strings.Contains(source, `u&"`) || readsRevisions(source) || slices.ContainsFunc(dynamicWords, mentions)
-	for object := range r.s.Own() {
+	for object := range r.s.LocalObjects() {
 		name := ""
 		switch o := object.(type) {
 		case *desc.Relation:

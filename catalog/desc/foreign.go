@@ -31,7 +31,9 @@ func (w *ForeignWrapper) ID() ID { return ID{Class: ClassForeignWrapper, OID: w.
 func (w *ForeignWrapper) Lookup() Lookup { return Lookup{Class: ClassForeignWrapper, Name: w.Name} }
 
 // Needs returns the handler and the validator.
-func (w *ForeignWrapper) Needs() []Need { return appendUsers(nil, ClassProc, w.Handler, w.Validator) }
+func (w *ForeignWrapper) Needs() []Need {
+	return appendUserDependencies(nil, ClassProc, w.Handler, w.Validator)
+}
 
 // Copy returns a mutable copy, which shares its options with the original.
 func (w *ForeignWrapper) Copy() PlainObject {

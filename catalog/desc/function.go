@@ -105,8 +105,8 @@ func (f *Function) Needs() []Need {
 		}
 	}
 	if f.Aggregate != nil {
-		needs = appendUsers(needs, ClassProc, f.Aggregate.functions()...)
-		needs = appendUsers(needs, ClassOperator, f.Aggregate.SortOp)
+		needs = appendUserDependencies(needs, ClassProc, f.Aggregate.functions()...)
+		needs = appendUserDependencies(needs, ClassOperator, f.Aggregate.SortOp)
 	}
 	if f.Extension != 0 {
 		needs = append(needs, Need{On: ID{Class: ClassExtension, OID: f.Extension}, Kind: Member})

@@ -41,11 +41,11 @@ type Datum struct {
 	Edge  int8   `json:"edge,omitempty"` // -1 MINVALUE, 1 MAXVALUE
 }
 
-// Lineage looks up relations by OID. A catalog snapshot implements it.
-type Lineage interface{ Relation(types.OID) *Relation }
+// RelationResolver looks up relations by OID. A catalog snapshot implements it.
+type RelationResolver interface{ Relation(types.OID) *Relation }
 
-// Family returns the inheritance tree of a table: the table and all its descendants, each once, parents before their children.
-func (r *Relation) Family(c Lineage) []*Relation {
+// InheritanceTree returns the inheritance tree of a table: the table and all its descendants, each once, parents before their children.
+func (r *Relation) InheritanceTree(c RelationResolver) []*Relation {
 	list := []*Relation{r}
 	if len(r.Children) == 0 {
 		return list
@@ -62,24 +62,24 @@ func (r *Relation) Family(c Lineage) []*Relation {
 	return list
 }
 
-// Heirs returns the children of a table, including a partition whose detach is pending.
-func (r *Relation) Heirs() []types.OID {
+// ChildrenWithDetaching returns the children of a table, including a partition whose detach is pending.
+func (r *Relation) ChildrenWithDetaching() []types.OID {
 	if r.Leaving == 0 || slices.Contains(r.Children, r.Leaving) {
 		return r.Children
 	}
 	return append(slices.Clip(r.Children), r.Leaving)
 }
 
-// Disown removes a child, or the partition whose detach is pending. r must be a Clone.
-func (r *Relation) Disown(heir types.OID) {
+// RemoveChild removes a child, or the partition whose detach is pending. r must be a Clone.
+func (r *Relation) RemoveChild(heir types.OID) {
 	r.Children = slices.DeleteFunc(r.Children, func(oid types.OID) bool { return oid == heir })
 	if r.Leaving == heir {
 		r.Leaving = 0
 	}
 }
 
-// Leaves reports whether r is a partition whose DETACH CONCURRENTLY has begun but not finished.
-func (r *Relation) Leaves(c Lineage) bool {
+// DetachPending reports whether r is a partition whose DETACH CONCURRENTLY has begun but not finished.
+func (r *Relation) DetachPending(c RelationResolver) bool {
 	if r.Bound == nil {
 		return false
 	}
@@ -87,17 +87,19 @@ func (r *Relation) Leaves(c Lineage) bool {
 	return parent != nil && parent.Leaving == r.OID
 }
 
-// TempOfOther reports whether r is a temporary relation of another session, given the caller's temporary schema. Its rows are
+// IsOtherSessionsTemp reports whether r is a temporary relation of another session, given the caller's temporary schema. Its rows are
 // private even if it inherits from a permanent table.
-func (r *Relation) TempOfOther(own types.OID) bool { return r.Persistence == Temp && r.Schema != own }
+func (r *Relation) IsOtherSessionsTemp(own types.OID) bool {
+	return r.Persistence == Temp && r.Schema != own
+}
 
 // Partitions returns the tables of r's inheritance tree that hold rows, that is, all but the partitioned ones.
-func (r *Relation) Partitions(c Lineage) []*Relation {
-	return slices.DeleteFunc(r.Family(c), func(m *Relation) bool { return m.Partition != nil })
+func (r *Relation) Partitions(c RelationResolver) []*Relation {
+	return slices.DeleteFunc(r.InheritanceTree(c), func(m *Relation) bool { return m.Partition != nil })
 }
 
 // Root returns the topmost partitioned table above a partition, or r itself if it is not a partition.
-func (r *Relation) Root(c Lineage) *Relation {
+func (r *Relation) Root(c RelationResolver) *Relation {
 	for r.Bound != nil {
 		parent := c.Relation(r.Parents[0])
 		if parent == nil {

@@ -64,7 +64,7 @@ func (m *AccessMethod) ID() ID { return ID{Class: ClassAccessMethod, OID: m.OID}
 func (m *AccessMethod) Lookup() Lookup { return Lookup{Class: ClassAccessMethod, Name: m.Name} }
 
 // Needs returns the handler.
-func (m *AccessMethod) Needs() []Need { return appendUsers(nil, ClassProc, m.Handler) }
+func (m *AccessMethod) Needs() []Need { return appendUserDependencies(nil, ClassProc, m.Handler) }
 
 // Copy returns a mutable copy.
 func (m *AccessMethod) Copy() PlainObject {

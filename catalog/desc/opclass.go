@@ -41,14 +41,16 @@ func (c *OperatorClass) ID() ID { return ID{Class: ClassOpClass, OID: c.OID} }
 
 // Lookup identifies the family by schema, access method and name.
 func (f *OperatorFamily) Lookup() Lookup {
-	return MethodsOwn(ClassOpFamily, f.Method, f.Schema, f.Name)
+	return OpClassLookup(ClassOpFamily, f.Method, f.Schema, f.Name)
 }
 
 // Lookup identifies the class by schema, access method and name.
-func (c *OperatorClass) Lookup() Lookup { return MethodsOwn(ClassOpClass, c.Method, c.Schema, c.Name) }
+func (c *OperatorClass) Lookup() Lookup {
+	return OpClassLookup(ClassOpClass, c.Method, c.Schema, c.Name)
+}
 
-// MethodsOwn returns the lookup key of an operator class or family.
-func MethodsOwn(class types.OID, method string, schema types.OID, name string) Lookup {
+// OpClassLookup returns the lookup key of an operator class or family.
+func OpClassLookup(class types.OID, method string, schema types.OID, name string) Lookup {
 	return Lookup{Class: class, Namespace: schema, Name: method + " " + name}
 }
 
@@ -66,14 +68,14 @@ func (f *OperatorFamily) Needs() []Need {
 		for _, m := range list.members {
 			objects = append(objects, m.Object)
 		}
-		needs = appendUsers(needs, list.class, objects...)
+		needs = appendUserDependencies(needs, list.class, objects...)
 	}
 	return needs
 }
 
 // Needs adds the family and the types to the dependencies of the embedded OperatorFamily.
 func (c *OperatorClass) Needs() []Need {
-	needs := appendUsers(c.OperatorFamily.Needs(), ClassType, c.Input, c.Key)
+	needs := appendUserDependencies(c.OperatorFamily.Needs(), ClassType, c.Input, c.Key)
 	if c.Family >= FirstUser {
 		needs = append(needs, Need{On: ID{Class: ClassOpFamily, OID: c.Family}, Kind: Automatic})
 	}

@@ -40,12 +40,12 @@ func OperatorNamed(schema types.OID, name string, left, right types.OID) Lookup 
 // Needs returns the schema, the types and the functions.
 func (o *Operator) Needs() []Need {
 	needs := []Need{{On: ID{Class: ClassSchema, OID: o.Schema}}}
-	needs = appendUsers(needs, ClassType, o.Left, o.Right, o.Result)
-	return appendUsers(needs, ClassProc, o.Func, o.Restrict, o.Join)
+	needs = appendUserDependencies(needs, ClassType, o.Left, o.Right, o.Result)
+	return appendUserDependencies(needs, ClassProc, o.Func, o.Restrict, o.Join)
 }
 
-// appendUsers appends a dependency on each distinct user-defined object in list.
-func appendUsers(needs []Need, class types.OID, list ...types.OID) []Need {
+// appendUserDependencies appends a dependency on each distinct user-defined object in list.
+func appendUserDependencies(needs []Need, class types.OID, list ...types.OID) []Need {
 next:
 	for i, oid := range list {
 		if oid < FirstUser {
@@ -84,5 +84,5 @@ func CastBetween(source, target types.OID) Lookup {
 
 // Needs returns the types and the function.
 func (c *Cast) Needs() []Need {
-	return appendUsers(appendUsers(nil, ClassType, c.Source, c.Target), ClassProc, c.Func)
+	return appendUserDependencies(appendUserDependencies(nil, ClassType, c.Source, c.Target), ClassProc, c.Func)
 }

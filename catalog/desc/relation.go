@@ -96,8 +96,8 @@ type Relation struct {
 	// Since is the commit timestamp at which the relation got its storage, if that storage lacks older row versions. It is
 	// Pending until the commit. Before is a table's previous storage, which has those versions. Neither is persisted, since no
 	// snapshot survives a restart.
-	Since  uint64  `json:"-"`
-	Before *Former `json:"-"`
+	Since  uint64         `json:"-"`
+	Before *FormerStorage `json:"-"`
 	// Left is the commit timestamp at which Leaving was removed from Children, or Pending until the commit. Older snapshots
 	// still see that partition. Any later change to the table resets Left, since the change is not applied to the partition.
 	Left uint64 `json:"-"`
@@ -112,11 +112,11 @@ type Relation struct {
 // Pending stands for the commit timestamp of the current transaction, which is not known yet.
 const Pending uint64 = math.MaxUint64
 
-// Former is a storage that held a table's rows before a rewrite or truncation. Since and Before are as in Relation.
-type Former struct {
+// FormerStorage is a storage that held a table's rows before a rewrite or truncation. Since and Before are as in Relation.
+type FormerStorage struct {
 	Storage uint32
 	Since   uint64
-	Before  *Former
+	Before  *FormerStorage
 	// Copied says that the next storage began with the last rows of this one, in versions that every snapshot sees.
 	Copied bool
 	// Indexes maps each of the table's indexes to its storage at the time. It is set only if Copied is.
@@ -261,14 +261,14 @@ type Unique struct {
 
 // TemporalKey returns the WITHOUT OVERLAPS constraint that an index enforces, or nil.
 func (r *Relation) TemporalKey(index types.OID) *Unique {
-	if u := r.Excluding(index); u != nil && u.Period {
+	if u := r.ExclusionConstraint(index); u != nil && u.Period {
 		return u
 	}
 	return nil
 }
 
-// Excluding returns the exclusion constraint that an index enforces, or nil.
-func (r *Relation) Excluding(index types.OID) *Unique {
+// ExclusionConstraint returns the exclusion constraint that an index enforces, or nil.
+func (r *Relation) ExclusionConstraint(index types.OID) *Unique {
 	for i := range r.Uniques {
 		if u := &r.Uniques[i]; u.Index == index && u.Operators != nil {
 			return u
@@ -463,7 +463,7 @@ func (r *Relation) Needs() []Need {
 	if r.Owned != nil {
 		needs = append(needs, Need{On: *r.Owned, Kind: Automatic})
 	}
-	needs = appendUsers(needs, ClassAccessMethod, r.Method)
+	needs = appendUserDependencies(needs, ClassAccessMethod, r.Method)
 	if r.Source != nil {
 		needs = append(needs, Need{On: ID{Class: ClassForeignServer, OID: r.Source.Server}})
 	}
@@ -490,14 +490,14 @@ func (r *Relation) Needs() []Need {
 		needs = appendParts(needs, r.Index.Predicate)
 		for i := range r.Index.Keys {
 			needs = appendParts(needs, r.Index.Keys[i].Expr)
-			needs = appendUsers(needs, ClassOpClass, r.Index.Keys[i].OpClass)
-			needs = appendUsers(needs, ClassCollation, r.Index.Keys[i].Collation)
+			needs = appendUserDependencies(needs, ClassOpClass, r.Index.Keys[i].OpClass)
+			needs = appendUserDependencies(needs, ClassCollation, r.Index.Keys[i].Collation)
 		}
 	}
 	if r.Partition != nil {
 		for i := range r.Partition.Keys {
 			needs = appendParts(needs, r.Partition.Keys[i].Expr)
-			needs = appendUsers(needs, ClassOpClass, r.Partition.Keys[i].OpClass)
+			needs = appendUserDependencies(needs, ClassOpClass, r.Partition.Keys[i].OpClass)
 		}
 	}
 	for _, oid := range r.Parents {
@@ -534,8 +534,8 @@ func (r *Relation) Column(name string) (int16, *Column) {
 	return 0, nil
 }
 
-// NumbersIdentity reports whether r is the sequence of an identity column of table.
-func (r *Relation) NumbersIdentity(table *Relation) bool {
+// IsIdentitySequenceOf reports whether r is the sequence of an identity column of table.
+func (r *Relation) IsIdentitySequenceOf(table *Relation) bool {
 	return r.Owned != nil && table != nil && r.Owned.Sub > 0 && int(r.Owned.Sub) <= len(table.Columns) &&
 		table.Columns[r.Owned.Sub-1].Identity != 0 && table.Columns[r.Owned.Sub-1].Sequence == r.OID
 }
@@ -562,8 +562,8 @@ func (r *Relation) Original() *Relation {
 	return r.original
 }
 
-// Stored marks a clone as stored, so that later clones have it as their Original.
-func (r *Relation) Stored() {
+// MarkStored marks a clone as stored, so that later clones have it as their Original.
+func (r *Relation) MarkStored() {
 	if r.original != nil { // avoids writing to a descriptor that others may be reading
 		r.original = nil
 	}
@@ -624,8 +624,8 @@ func (r *Relation) HasStorage() bool {
 	return false
 }
 
-// Live returns the number of columns that are not dropped.
-func (r *Relation) Live() int {
+// LiveColumnCount returns the number of columns that are not dropped.
+func (r *Relation) LiveColumnCount() int {
 	n := 0
 	for i := range r.Columns {
 		if !r.Columns[i].Dropped {

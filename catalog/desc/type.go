@@ -124,10 +124,10 @@ func (t *Type) Needs() []Need {
 		if r.Diff >= FirstUser {
 			needs = append(needs, Need{On: ID{Class: ClassProc, OID: r.Diff}})
 		}
-		return appendUsers(needs, ClassOpClass, r.OpClass)
+		return appendUserDependencies(needs, ClassOpClass, r.OpClass)
 	}
 	if b := t.Base; b != nil {
-		return appendUsers(needs, ClassProc, b.Input, b.Output, b.Receive, b.Send, b.Subscript, b.ModIn, b.ModOut)
+		return appendUserDependencies(needs, ClassProc, b.Input, b.Output, b.Receive, b.Send, b.Subscript, b.ModIn, b.ModOut)
 	}
 	d := t.Domain
 	if d == nil {
@@ -136,7 +136,7 @@ func (t *Type) Needs() []Need {
 	if d.Base >= FirstUser {
 		needs = append(needs, Need{On: ID{Class: ClassType, OID: d.Base}})
 	}
-	needs = appendUsers(needs, ClassCollation, d.Collation)
+	needs = appendUserDependencies(needs, ClassCollation, d.Collation)
 	for _, oid := range token.Relations(d.Default) {
 		needs = append(needs, Need{On: ID{Class: ClassRelation, OID: oid}})
 	}
@@ -167,9 +167,9 @@ func (t *Type) Clone() *Type {
 	return &c
 }
 
-// Appending returns a copy of the type to which one label may be appended; nothing else in it may be changed. Successive
+// CloneForAppend returns a copy of the type to which one label may be appended; nothing else in it may be changed. Successive
 // versions within a transaction share the array of labels, unless another version has already appended to it.
-func (t *Type) Appending() *Type {
+func (t *Type) CloneForAppend() *Type {
 	c, n := *t, len(t.Labels)
 	if own := n > 0 && t.Labels[n-1].New; !own || n < cap(t.Labels) && t.Labels[:n+1][n].OID != 0 {
 		c.Labels = slices.Clip(t.Labels)
@@ -177,8 +177,8 @@ func (t *Type) Appending() *Type {
 	return &c
 }
 
-// Settled returns a copy of the type as it is after its transaction commits, with no label marked as New.
-func (t *Type) Settled() *Type {
+// AsCommitted returns a copy of the type as it is after its transaction commits, with no label marked as New.
+func (t *Type) AsCommitted() *Type {
 	c := t.Clone()
 	for i := range c.Labels {
 		c.Labels[i].New = false

@@ -79,7 +79,7 @@ func WithLeaving(c catalog.Snapshot, table *desc.Relation) *Scheme {
 	}
 	return c.Memo(leavingKey{table.OID}, func() any {
 		whole := *cmp.Or(c.Relation(table.OID), table)
-		whole.Children = whole.Heirs()
+		whole.Children = whole.ChildrenWithDetaching()
 		s, _ := schemeOf(c, &whole)
 		return s
 	}).(*Scheme)

@@ -22,7 +22,7 @@ type treeKey struct{ types.OID }
 func Under(c catalog.Snapshot, table *desc.Relation) *Tree {
 	return c.Memo(treeKey{table.OID}, func() any {
 		table := cmp.Or(c.Relation(table.OID), table)
-		return &Tree{All: table.Family(c), Leaves: leaves(c, table)}
+		return &Tree{All: table.InheritanceTree(c), Leaves: leaves(c, table)}
 	}).(*Tree)
 }
 

@@ -78,7 +78,7 @@ func granted(system, stored *desc.Relation) *desc.Relation {
 	for i, shape := range r.Shapes {
 		r.Shapes[i] = granted(shape, stored)
 	}
-	r.Stored()
+	r.MarkStored()
 	return r
 }
 

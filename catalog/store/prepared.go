@@ -13,13 +13,13 @@ import (
 // restart. So its changes are serialized too, including the fields that descriptors keep only in memory: a snapshot taken
 // before the commit may need those, even after a restart.
 
-// kept is the serialized form of a change.
-type kept struct {
-	Database types.OID       `json:"db"`
-	ID       desc.ID         `json:"id"`
-	Object   json.RawMessage `json:"object,omitempty"`
-	Since    uint64          `json:"since,omitempty"`
-	Before   *desc.Former    `json:"before,omitempty"`
+// preparedChange is the serialized form of a change.
+type preparedChange struct {
+	Database types.OID           `json:"db"`
+	ID       desc.ID             `json:"id"`
+	Object   json.RawMessage     `json:"object,omitempty"`
+	Since    uint64              `json:"since,omitempty"`
+	Before   *desc.FormerStorage `json:"before,omitempty"`
 }
 
 // Changes implements catalog.Writer. It returns nil if there are no changes.
@@ -27,12 +27,12 @@ func (w *writer) Changes() ([]byte, error) {
 	if len(w.changes) == 0 {
 		return nil, nil
 	}
-	var list []kept
+	var list []preparedChange
 	for i, c := range w.changes {
 		if i+1 < len(w.changes) && w.changes[i+1].id == c.id {
 			continue // replaced at once
 		}
-		k := kept{Database: c.database, ID: c.id}
+		k := preparedChange{Database: c.database, ID: c.id}
 		if c.object != nil {
 			value, err := json.Marshal(c.object)
 			if err != nil {
@@ -53,7 +53,7 @@ func (s *Store) Publisher(database types.OID, changes []byte) (func(kv.Timestamp
 	if changes == nil {
 		return func(kv.Timestamp) {}, nil
 	}
-	var list []kept
+	var list []preparedChange
 	if err := json.Unmarshal(changes, &list); err != nil {
 		return nil, fmt.Errorf("%w: changes of the catalog: %v", kv.ErrCorrupt, err)
 	}

@@ -60,7 +60,7 @@ func (s *snapshot) All(class types.OID) iter.Seq[desc.Object] {
 	return slices.Values(s.in(class).list(class))
 }
 
-func (s *snapshot) Own() iter.Seq[desc.Object] {
+func (s *snapshot) LocalObjects() iter.Seq[desc.Object] {
 	s.noteUntracked()
 	return func(yield func(desc.Object) bool) {
 		for _, o := range s.own.objects.all() {
@@ -128,8 +128,8 @@ func (s *snapshot) Count(class types.OID) int {
 	return s.in(class).counts[class]
 }
 
-// Holder implements catalog.Snapshot.
-func (s *snapshot) Holder(oid types.OID) *desc.Relation {
+// OwningRelation implements catalog.Snapshot.
+func (s *snapshot) OwningRelation(oid types.OID) *desc.Relation {
 	if oid == 0 {
 		return nil
 	}
@@ -140,13 +140,13 @@ func (s *snapshot) Holder(oid types.OID) *desc.Relation {
 	return nil
 }
 
-// Stored implements catalog.Snapshot.
-func (s *snapshot) Stored(storage uint32) *desc.Relation {
+// RelationByStorage implements catalog.Snapshot.
+func (s *snapshot) RelationByStorage(storage uint32) *desc.Relation {
 	s.noteUntracked()
 	return s.own.stored.at(storage)
 }
 
-func (s *snapshot) Typing() any { return s.own.types }
+func (s *snapshot) TypesToken() any { return s.own.types }
 
 // memo is a cached value derived from a database's objects and the shared objects.
 type memo struct {

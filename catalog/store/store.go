@@ -407,7 +407,7 @@ type state struct {
 	dependents  layered[desc.ID, *dependents]          // keyed by the referenced object, with Sub 0
 	typed       layered[types.OID, desc.Object]        // maps a type, row type or array of either to its descriptor
 	types       *sync.Map                              // OID → *types.Type, built lazily; shared between states while typed is unchanged
-	known       *known                                 // interns types across all states of the database
+	known       *typeInterner                          // interns types across all states of the database
 	memos       sync.Map                               // key → *memo, built lazily; see snapshot.Memo
 	lists       sync.Map                               // class → *listing, likewise
 	holders     layered[types.OID, *desc.Relation]     // keyed by the OIDs of their constraints, defaults and rules
@@ -429,7 +429,7 @@ type state struct {
 type dependents = layered[desc.ID, bool]
 
 func newState() *state {
-	return &state{counts: map[types.OID]int{}, known: &known{}, types: &sync.Map{}, definitions: &sync.Map{}}
+	return &state{counts: map[types.OID]int{}, known: &typeInterner{}, types: &sync.Map{}, definitions: &sync.Map{}}
 }
 
 func (st *state) addSystem(system []desc.Object) {
@@ -496,7 +496,7 @@ func (st *state) put(o desc.Object) {
 			st.stored.set(r.Storage, r)
 		}
 		st.noteParting(nil, r)
-		r.Stored()
+		r.MarkStored()
 	}
 	for _, n := range o.Needs() {
 		on := n.On

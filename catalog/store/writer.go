@@ -156,7 +156,7 @@ func settled(changes []change, ts kv.Timestamp) []change {
 				r.Since, r.Left, changes[i].object = committed(r.Since, ts), committed(r.Left, ts), &r
 			}
 		case *desc.Type:
-			changes[i].object = o.Settled()
+			changes[i].object = o.AsCommitted()
 		}
 	}
 	return changes
@@ -198,7 +198,7 @@ func (w *writer) claim(ctx context.Context, id desc.ID, source desc.Object) erro
 		seen = source
 	}
 	if latest.in(id.Class).objects.at(id) != seen {
-		return catalog.Overtaken()
+		return catalog.ConcurrentUpdateError()
 	}
 	return nil
 }
@@ -245,7 +245,7 @@ func (w *writer) write(ctx context.Context, o desc.Object) error {
 	return write(ctx, w.txn, objectKey(w.database, o.ID()), value)
 }
 
-func (w *writer) PutOff() { w.putsOff = true }
+func (w *writer) DeferWrites() { w.putsOff = true }
 
 // mayWait reports whether the write of a descriptor can be deferred until the commit. The transaction must have written an
 // earlier version, and so hold the object's lock. Readers of the change stream need the catalog under which each row was
@@ -360,8 +360,8 @@ func (s *Store) isSystem(o desc.Object) bool {
 	return false
 }
 
-// Forget removes a dropped database's objects.
-func (s *Store) Forget(ctx context.Context, txn kv.Txn, database types.OID) error {
+// DropDatabase removes a dropped database's objects.
+func (s *Store) DropDatabase(ctx context.Context, txn kv.Txn, database types.OID) error {
 	source, err := s.latest(database)
 	if err != nil {
 		return err

@@ -54,9 +54,9 @@ func TestPutOff(t *testing.T) {
 		txn := &counting{Txn: plain, streamed: streamed}
 		w, err := s.Begin(desc.PostgresDatabase, txn)
 		must(err)
-		w.PutOff()
+		w.DeferWrites()
 		grown := func(e *desc.Type, name string) *desc.Type {
-			e = e.Appending()
+			e = e.CloneForAppend()
 			e.Labels = append(e.Labels, types.Label{OID: 1, Name: name, New: true})
 			return e
 		}

@@ -205,7 +205,7 @@ func addIndex(r *Rows, s *Source, c *desc.Relation) {
 		class := k.OpClass
 		if t := s.typeOf(k.Type); class == 0 && t != nil {
 			class = OperatorClass(method(x.Method), t, k.OpClassName)
-			if class == 0 || t.Undomained().Like != nil {
+			if class == 0 || t.BaseType().Like != nil {
 				if own := OwnDefault(s, cmp.Or(x.Method, "btree"), t); own != nil {
 					class = own.OID
 				}
@@ -232,7 +232,7 @@ func addIndex(r *Rows, s *Source, c *desc.Relation) {
 	kept := t != nil && slices.Contains(t.Indexes, c.OID) // not while it is dropped concurrently
 	unique, primary, excludes, immediate := x.Unique, x.Primary, false, x.Immediate || !x.Unique
 	if t != nil {
-		if u := t.Excluding(c.OID); u != nil {
+		if u := t.ExclusionConstraint(c.OID); u != nil {
 			unique, primary, excludes, immediate = u.Period, u.Primary, true, !u.Deferrable
 		}
 	}

@@ -113,12 +113,12 @@ func foreignOperators(s *Source, c *desc.Relation, k *desc.ForeignKey) (across, 
 // equalOperator is EqualOperator, also for the types of extensions.
 func (s *Source) equalOperator(key, value *types.Type) types.OID {
 	const equal = 3 // btree's strategy
-	if key.Undomained().Like == nil {
+	if key.BaseType().Like == nil {
 		return EqualOperator(key, value)
 	}
 	for o := range s.All(desc.ClassOpClass) {
 		c := o.(*desc.OperatorClass)
-		if c.Default && c.Method == "btree" && c.Input == key.Undomained().OID {
+		if c.Default && c.Method == "btree" && c.Input == key.BaseType().OID {
 			if at := slices.IndexFunc(c.Operators, func(m desc.FamilyMember) bool { return m.Number == equal }); at >= 0 {
 				return c.Operators[at].Object
 			}

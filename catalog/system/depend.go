@@ -39,7 +39,7 @@ func depends() Table {
 		}
 		if c.Owned != nil {
 			kind := byte('a')
-			if c.OwnedInternally || c.NumbersIdentity(s.Relation(c.Owned.OID)) {
+			if c.OwnedInternally || c.IsIdentitySequenceOf(s.Relation(c.Owned.OID)) {
 				kind = 'i'
 			}
 			add(r, self, *c.Owned, kind)

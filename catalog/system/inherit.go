@@ -13,7 +13,7 @@ import (
 func inherits() Table {
 	t := relations("pg_inherits", "inhrelid", func(r *Rows, s *Source, c *desc.Relation) {
 		for i, parent := range c.Parents {
-			r.Add(c.OID, parent, i+1, c.Leaves(s))
+			r.Add(c.OID, parent, i+1, c.DetachPending(s))
 		}
 		if c.Index != nil && c.Index.Parent != 0 {
 			r.Add(c.OID, c.Index.Parent, 1, false)
@@ -24,7 +24,7 @@ func inherits() Table {
 		if p == nil {
 			return
 		}
-		for _, oid := range p.Heirs() {
+		for _, oid := range p.ChildrenWithDetaching() {
 			if c := s.Relation(oid); c != nil {
 				r.Add(oid, p.OID, slices.Index(c.Parents, p.OID)+1, oid == p.Leaving)
 			}
@@ -81,7 +81,7 @@ func IndexParts(c catalog.Snapshot, index *desc.Relation) []*desc.Relation {
 // PartitionParent returns the parent of a partition or of a partition's index, or nil.
 func PartitionParent(c catalog.Snapshot, r *desc.Relation) *desc.Relation {
 	switch {
-	case r.Bound != nil && !r.Leaves(c):
+	case r.Bound != nil && !r.DetachPending(c):
 		return c.Relation(r.Parents[0])
 	case r.Index != nil && r.Index.Parent != 0:
 		return c.Relation(r.Index.Parent)

@@ -34,7 +34,7 @@ func listsColumn(r *desc.Relation, n int16) bool {
 
 // FindNotNull returns the NOT NULL constraint of an OID and its table, which is nil if there is none.
 func FindNotNull(s catalog.Snapshot, oid types.OID) (*desc.Relation, desc.NotNull) {
-	r := s.Holder(oid)
+	r := s.OwningRelation(oid)
 	if r == nil && oid >= firstDerivedOID && compat.TableNotNullConstraints.In(s.Level()) {
 		r = s.Relation(derivedOIDsOf(s)[oid].OID)
 	}
@@ -53,7 +53,7 @@ func hidesNotNull(s catalog.Snapshot, id desc.ID) bool {
 	if id.Class != desc.ClassConstraint || compat.TableNotNullConstraints.In(s.Level()) {
 		return false
 	}
-	r := s.Holder(id.OID)
+	r := s.OwningRelation(id.OID)
 	return r != nil && slices.ContainsFunc(r.Columns, func(c desc.Column) bool { return c.NotNullDef.OID == id.OID })
 }
 

@@ -443,7 +443,7 @@ func EqualOperator(key, value *types.Type) types.OID {
 
 // OwnDefault is the class that a user made the default one of a type, or of all enums if it is one.
 func OwnDefault(s catalog.Snapshot, method string, t *types.Type) (found *desc.OperatorClass) {
-	t = t.Undomained()
+	t = t.BaseType()
 	for o := range s.All(desc.ClassOpClass) {
 		switch c := o.(*desc.OperatorClass); {
 		case !c.Default || c.Method != method:

@@ -18,7 +18,7 @@ func (v To) Object(oid types.OID) bool {
 	if r := c.Relation(oid); r != nil {
 		return v.relation(r)
 	}
-	if r := c.Holder(oid); r != nil {
+	if r := c.OwningRelation(oid); r != nil {
 		return v.relation(r)
 	}
 	for _, class := range []types.OID{desc.ClassSchema, desc.ClassProc, desc.ClassTrigger, desc.ClassStatisticsObject, desc.ClassDatabase} {

@@ -41,7 +41,7 @@ func (x *Runner) compresses(r *desc.Relation) bool { return r.Compressed() && !x
 // DDL. Running statements keep reading the old storages, and every transaction can use the new ones.
 func (x *Runner) Compress(old, r *desc.Relation, how Compression) error {
 	before := x.storages(old)
-	r.Before = &desc.Former{Storage: old.Storage, Since: old.Since, Before: old.Before, Copied: true, Indexes: map[types.OID]uint32{}}
+	r.Before = &desc.FormerStorage{Storage: old.Storage, Since: old.Since, Before: old.Before, Copied: true, Indexes: map[types.OID]uint32{}}
 	for i, oid := range old.Indexes {
 		r.Before.Indexes[oid] = uint32(before[i+1])
 	}

@@ -268,8 +268,8 @@ func (p *rewritePlan) complete(x *Runner) error {
 		used.addNeeds(index)
 		def := *index.Index
 		def.Parent = 0
-		if parts = append(parts, oid == p.final.Primary, def, index.Options); p.final.Excluding(oid) != nil {
-			parts = append(parts, p.final.Excluding(oid).Operators)
+		if parts = append(parts, oid == p.final.Primary, def, index.Options); p.final.ExclusionConstraint(oid) != nil {
+			parts = append(parts, p.final.ExclusionConstraint(oid).Operators)
 		}
 	}
 	text, err := json.Marshal(append(parts, used.found))
@@ -345,7 +345,7 @@ func (p *rewritePlan) withStorages(c *Copy) (r *desc.Relation, indexes []*desc.R
 func (x *Runner) swap(p *rewritePlan, c *Copy) error {
 	r, indexes := p.withStorages(c)
 	if r.Before == nil { // older snapshots find no rows, as after any rewrite, instead of a partial copy
-		r.Before = &desc.Former{Storage: p.final.Storage}
+		r.Before = &desc.FormerStorage{Storage: p.final.Storage}
 	}
 	x.Txn.DropStorage(c.MapStorage)
 	x.Txn.DropStorage(kv.StorageID(p.final.Storage))

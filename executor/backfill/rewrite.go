@@ -27,7 +27,7 @@ func (x *Runner) Rewrite(old, r *desc.Relation, values *Changes, order []byte) e
 	x.resetLayout(r, values != nil)
 	r.Before = nil
 	if values == nil {
-		r.Before = &desc.Former{Storage: old.Storage, Since: old.Since, Before: old.Before}
+		r.Before = &desc.FormerStorage{Storage: old.Storage, Since: old.Since, Before: old.Before}
 	}
 	if err := x.replaceStorages(old, r, r.Indexes, false); err != nil {
 		return err

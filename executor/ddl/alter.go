@@ -406,7 +406,7 @@ func (x alterDDL) actionsWithIndexes(oid types.OID, list []logical.Action, only 
 		return x.runActions(oid, list, only)
 	}
 	before := x.Writer.Snapshot()
-	family := before.Relation(oid).Family(before)
+	family := before.Relation(oid).InheritanceTree(before)
 	indexes, err := x.indexes().wholeRowIndexes(family...)
 	if err != nil {
 		return err

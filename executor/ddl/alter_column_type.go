@@ -47,7 +47,7 @@ func (x alterDDL) runActions(oid types.OID, list []logical.Action, only bool) er
 			continue
 		}
 		root := before.Relation(oid)
-		for _, old := range root.Family(before) {
+		for _, old := range root.InheritanceTree(before) {
 			if err := x.convertColumns(old, ddlbind.MapColumns(root, old), retyped); err != nil {
 				return err
 			}
@@ -165,7 +165,7 @@ func (x alterDDL) revalidateForeignKeys(was *desc.Relation, actions []logical.Ac
 	}
 	family := map[types.OID]bool{}
 	var referring []types.OID
-	for _, r := range x.Writer.Snapshot().Relation(was.OID).Family(x.Writer.Snapshot()) {
+	for _, r := range x.Writer.Snapshot().Relation(was.OID).InheritanceTree(x.Writer.Snapshot()) {
 		family[r.OID], referring = true, append(append(referring, r.OID), r.References...)
 	}
 	touches := func(names map[string]bool, table types.OID, columns []int16) bool {
@@ -200,7 +200,7 @@ func (x alterDDL) revalidate(from types.OID, f *desc.ForeignKey, holds bool) err
 	}
 	r, target := x.Writer.Snapshot().Relation(from), x.Writer.Snapshot().Relation(f.Target)
 	if r == nil || target == nil {
-		return catalog.Overtaken()
+		return catalog.ConcurrentUpdateError()
 	}
 	if err := x.foreignKeys().checkKeyTypesComparable(f, r, target); err != nil || f.NotValid || holds {
 		return err

@@ -386,7 +386,7 @@ func (x alterDDL) checkChildrenNotNull(r *desc.Relation, columns ...string) erro
 
 // inheritsElsewhere returns a descendant of r that also inherits a column from outside r's hierarchy, or nil.
 func (x alterDDL) inheritsElsewhere(r *desc.Relation, column string) *desc.Relation {
-	family := r.Family(x.Writer.Snapshot())
+	family := r.InheritanceTree(x.Writer.Snapshot())
 	parents := map[types.OID]int{}
 	for _, member := range family {
 		for _, child := range member.Children {

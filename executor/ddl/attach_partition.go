@@ -35,7 +35,7 @@ func (x inheritanceDDL) attach(parent *desc.Relation, a *logical.Attach) error {
 		return wrong("cannot attach inheritance child as partition")
 	case len(r.Children) > 0 && r.Partition == nil:
 		return wrong("cannot attach inheritance parent as partition")
-	case slices.Contains(r.Family(x.Writer.Snapshot()), parent):
+	case slices.Contains(r.InheritanceTree(x.Writer.Snapshot()), parent):
 		return pgerr.New(pgerr.DuplicateTable, "circular inheritance not allowed").WithDetail("\"%s\" is already a child of \"%s\".", parent.Name, r.Name)
 	case r.Persistence == desc.Temp && parent.Persistence != desc.Temp:
 		return wrong("cannot attach a temporary relation as partition of permanent relation \"%s\"", parent.Name)
@@ -189,7 +189,7 @@ func (x inheritanceDDL) removeChild(r, parent *desc.Relation) error {
 			return err
 		}
 	}
-	if err := x.changeRelation(parent.OID, func(p *desc.Relation) { p.Disown(r.OID) }); err != nil {
+	if err := x.changeRelation(parent.OID, func(p *desc.Relation) { p.RemoveChild(r.OID) }); err != nil {
 		return err
 	}
 	inherited := slices.DeleteFunc(slices.Clone(r.ForeignKeys), func(f desc.ForeignKey) bool { return f.Parent == 0 || f.Guard })
@@ -238,7 +238,7 @@ func (x inheritanceDDL) setParent(r *desc.Relation, a *logical.SetParent) error 
 		return err
 	}
 	if !a.Leave { // lock the descendants, so that a concurrent INHERIT cannot create an inheritance cycle
-		for _, heir := range r.Family(x.Writer.Snapshot())[1:] {
+		for _, heir := range r.InheritanceTree(x.Writer.Snapshot())[1:] {
 			if err := x.lock(heir.OID, kv.AccessShare); err != nil {
 				return err
 			}
@@ -272,7 +272,7 @@ func (x inheritanceDDL) setParent(r *desc.Relation, a *logical.SetParent) error 
 		return wrong("cannot inherit from a partition")
 	case parent.Persistence == desc.Temp && r.Persistence != desc.Temp:
 		return wrong("cannot inherit from temporary relation \"%s\"", parent.Name)
-	case slices.Contains(r.Family(x.Writer.Snapshot()), parent):
+	case slices.Contains(r.InheritanceTree(x.Writer.Snapshot()), parent):
 		return pgerr.New(pgerr.DuplicateTable, "circular inheritance not allowed").WithDetail("\"%s\" is already a child of \"%s\".", parent.Name, r.Name)
 	case slices.Contains(r.Parents, parent.OID):
 		return pgerr.Newf(pgerr.DuplicateTable, "relation \"%s\" would be inherited from more than once", parent.Name)

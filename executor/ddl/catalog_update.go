@@ -205,7 +205,7 @@ func (x catalogRowDDL) setValid(r *catalogRow, valid bool) (done bool, err error
 func (x catalogRowDDL) changeDeferral(constraint types.OID, fn func(deferrable, deferred *bool)) (bool, error) {
 	snapshot := x.Writer.Snapshot()
 	if x.isForeignKey(constraint) {
-		return true, x.changeRelation(snapshot.Holder(constraint).OID, func(t *desc.Relation) {
+		return true, x.changeRelation(snapshot.OwningRelation(constraint).OID, func(t *desc.Relation) {
 			for i := range t.ForeignKeys {
 				if f := &t.ForeignKeys[i]; f.OID == constraint {
 					fn(&f.Deferrable, &f.Deferred)
@@ -223,7 +223,7 @@ func (x catalogRowDDL) changeDeferral(constraint types.OID, fn func(deferrable, 
 
 // isForeignKey reports whether a constraint is a foreign key.
 func (x catalogRowDDL) isForeignKey(constraint types.OID) bool {
-	t := x.Writer.Snapshot().Holder(constraint)
+	t := x.Writer.Snapshot().OwningRelation(constraint)
 	return t != nil && slices.ContainsFunc(t.ForeignKeys, func(f desc.ForeignKey) bool { return f.OID == constraint })
 }
 
@@ -346,7 +346,7 @@ func (x catalogRowDDL) setSequenceDependency(r *catalogRow, internal bool) (bool
 	snapshot := x.Writer.Snapshot()
 	seq := snapshot.Relation(r.key("objid"))
 	if r.key("classid") != desc.ClassRelation || seq == nil || seq.Owned == nil || seq.Owned.OID != r.key("refobjid") ||
-		seq.NumbersIdentity(snapshot.Relation(seq.Owned.OID)) {
+		seq.IsIdentitySequenceOf(snapshot.Relation(seq.Owned.OID)) {
 		return false, nil
 	}
 	return true, x.changeRelation(seq.OID, func(seq *desc.Relation) { seq.OwnedInternally = internal })
@@ -364,7 +364,7 @@ func (x catalogRowDDL) setAttributeIdentity(r *catalogRow, kind byte) (bool, err
 	}
 	for _, id := range sequences {
 		rel, seq := x.Writer.Snapshot().Relation(oid), x.Writer.Snapshot().Relation(id)
-		if types.OID(seq.Owned.Sub) != r.key("attnum") || !seq.OwnedInternally && !seq.NumbersIdentity(rel) {
+		if types.OID(seq.Owned.Sub) != r.key("attnum") || !seq.OwnedInternally && !seq.IsIdentitySequenceOf(rel) {
 			continue
 		}
 		if err := x.alterations().invalidatePartitions(rel); err != nil {

@@ -337,7 +337,7 @@ func (x alterDDL) setType(r *desc.Relation, a *logical.SetType) (err error) {
 		return err
 	}
 	snapshot, c := x.Writer.Snapshot(), r.Columns[a.Column-1]
-	for _, member := range r.Family(snapshot)[1:] {
+	for _, member := range r.InheritanceTree(snapshot)[1:] {
 		if err := x.checkRelationOwner(member); err != nil {
 			return err
 		}

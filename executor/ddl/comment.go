@@ -102,7 +102,7 @@ func (x commentDDL) lockToComment(on desc.ID) error {
 	case *desc.TriggerDef:
 		return x.lock(o.Table, kv.AccessShare)
 	case nil:
-		if r := x.Writer.Snapshot().Holder(on.OID); r != nil && on.Class != desc.ClassLargeObject {
+		if r := x.Writer.Snapshot().OwningRelation(on.OID); r != nil && on.Class != desc.ClassLargeObject {
 			return x.lock(r.OID, kv.AccessShare)
 		}
 		return nil
@@ -126,7 +126,7 @@ func (x commentDDL) commentOwners(u *logical.Comment) (owners []types.OID, what 
 		}
 		return of(head.Owner, "large object "+oidText(u.On.OID))
 	case desc.ClassConstraint, desc.ClassRewrite, desc.ClassPolicy:
-		if r := snapshot.Holder(u.On.OID); r != nil {
+		if r := snapshot.OwningRelation(u.On.OID); r != nil {
 			return of(r.Owner, "relation "+r.Name)
 		}
 		if t := system.DomainOf(snapshot, u.On.OID); t != nil {

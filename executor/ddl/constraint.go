@@ -307,7 +307,7 @@ func (x constraintDDL) addConstraints(table types.OID, list []logical.Constraint
 
 func (x constraintDDL) addConstraint(table types.OID, c *logical.Constraint, fresh bool) error {
 	if c.Kind == 'c' && !c.NoInherit && !fresh {
-		for _, r := range x.Writer.Snapshot().Relation(table).Family(x.Writer.Snapshot())[1:] {
+		for _, r := range x.Writer.Snapshot().Relation(table).InheritanceTree(x.Writer.Snapshot())[1:] {
 			if err := x.checkRelationOwner(r); err != nil {
 				return err
 			}

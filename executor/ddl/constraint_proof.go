@@ -110,7 +110,7 @@ func hashBoundOf(cond expr.Expr, parent *desc.Relation, keys []expr.Expr) (modul
 		return 0, 0
 	}
 	for _, k := range parent.Partition.Keys { // only a nondeterministic collation affects the hash
-		if k.Collation != 0 && k.Collation != call.Under() && (collate.Loose(uint32(k.Collation)) || collate.Loose(uint32(call.Under()))) {
+		if k.Collation != 0 && k.Collation != call.InputCollation() && (collate.Loose(uint32(k.Collation)) || collate.Loose(uint32(call.InputCollation()))) {
 			return 0, 0
 		}
 	}

@@ -112,7 +112,7 @@ func (x databaseDDL) copyWithLocale(d *desc.Database, wanted types.OID, source S
 }
 
 func hasUserObjects(s catalog.Snapshot) bool {
-	for o := range s.Own() {
+	for o := range s.LocalObjects() {
 		if o.ID().OID >= desc.FirstUser {
 			return true
 		}
@@ -245,7 +245,7 @@ func (x databaseDDL) dropDatabase(u *logical.DropDatabase) error {
 	if err := x.largeObjects(d.OID).Forget(x.Context); err != nil {
 		return err
 	}
-	if err := x.env.Catalogs.Forget(x.Context, x.Txn, d.OID); err != nil {
+	if err := x.env.Catalogs.DropDatabase(x.Context, x.Txn, d.OID); err != nil {
 		return err
 	}
 	if err := x.deleteComment(d.ID()); err != nil {

@@ -26,8 +26,8 @@ func (x describer) describeDefaults(g *desc.DefaultGrants) string {
 // describe returns the kind and name of an object, like PostgreSQL's getObjectDescription.
 func (x describer) describe(o dropTarget) string {
 	switch {
-	case o.id.Class == desc.ClassConstraint && o.table == nil && x.Writer.Snapshot().Holder(o.id.OID) != nil:
-		o.table = x.Writer.Snapshot().Holder(o.id.OID)
+	case o.id.Class == desc.ClassConstraint && o.table == nil && x.Writer.Snapshot().OwningRelation(o.id.OID) != nil:
+		o.table = x.Writer.Snapshot().OwningRelation(o.id.OID)
 		return x.describe(o)
 	case o.id.Class == desc.ClassConstraint && o.table == nil:
 		t := system.DomainOf(x.Writer.Snapshot(), o.id.OID)
@@ -149,7 +149,7 @@ func (x describer) className(o desc.Object) string {
 	what, f := classOf(o)
 	name := format.QuoteIdent(f.Name)
 	for _, schema := range x.searchPath() {
-		if found := x.Writer.Snapshot().Find(desc.MethodsOwn(o.ID().Class, f.Method, schema, f.Name)); found != nil {
+		if found := x.Writer.Snapshot().Find(desc.OpClassLookup(o.ID().Class, f.Method, schema, f.Name)); found != nil {
 			if found.ID() == o.ID() {
 				return what + " " + name + " for access method " + f.Method
 			}

@@ -112,7 +112,7 @@ func (x inheritanceDDL) completeDetach(r, parent *desc.Relation) error {
 
 // checkNoPendingDetach rejects altering a partition whose concurrent detach is incomplete.
 func (x inheritanceDDL) checkNoPendingDetach(r *desc.Relation) error {
-	if !r.Leaves(x.Writer.Snapshot()) {
+	if !r.DetachPending(x.Writer.Snapshot()) {
 		return nil
 	}
 	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "cannot alter partition \"%s\" with an incomplete detach", r.Name).WithHint(finalizeHint)

@@ -34,7 +34,7 @@ func (x editor) changeRelation(oid types.OID, fn func(*desc.Relation)) error {
 	}
 	r := x.Writer.Snapshot().Relation(oid)
 	if r == nil {
-		return catalog.Overtaken()
+		return catalog.ConcurrentUpdateError()
 	}
 	r = r.Clone()
 	fn(r)
@@ -129,7 +129,7 @@ func (x editor) lockPartitionTree(oid types.OID) error {
 		return err
 	}
 	if r := x.Writer.Snapshot().Relation(oid); r != nil && r.Partition != nil {
-		for _, part := range r.Heirs() {
+		for _, part := range r.ChildrenWithDetaching() {
 			if err := x.lockPartitionTree(part); err != nil {
 				return err
 			}

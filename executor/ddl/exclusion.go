@@ -58,7 +58,7 @@ func (d *dropSet) exclusionOf(id desc.ID) (*desc.Relation, *desc.Unique) {
 	snapshot := d.x.Writer.Snapshot()
 	if r := snapshot.Relation(id.OID); r != nil && r.Index != nil {
 		if t := snapshot.Relation(r.Index.Table); t != nil {
-			return t, t.Excluding(r.OID)
+			return t, t.ExclusionConstraint(r.OID)
 		}
 	}
 	return nil, nil

@@ -53,7 +53,7 @@ func (x foreignKeyDDL) foreignConstraint(r *desc.Relation, c *logical.Constraint
 		if target = x.Writer.Snapshot().Relation(c.Target); target == nil {
 			return x.droppedError(desc.ID{Class: desc.ClassRelation, OID: c.Target})
 		}
-		for _, part := range target.Family(x.Writer.Snapshot())[1:] { // rows can be deleted from a partition directly
+		for _, part := range target.InheritanceTree(x.Writer.Snapshot())[1:] { // rows can be deleted from a partition directly
 			if target.Partition == nil {
 				break
 			}

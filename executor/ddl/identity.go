@@ -17,7 +17,7 @@ func (x alterDDL) invalidatePartitions(r *desc.Relation) error {
 	if err := x.lockPartitionTree(r.OID); err != nil {
 		return err
 	}
-	for _, p := range r.Family(x.Writer.Snapshot())[1:] {
+	for _, p := range r.InheritanceTree(x.Writer.Snapshot())[1:] {
 		if err := x.changeRelation(p.OID, func(*desc.Relation) {}); err != nil {
 			return err
 		}
@@ -40,7 +40,7 @@ func (x alterDDL) checkIdentitySequenceDrop(r *desc.Relation, dropped []desc.ID)
 		return nil
 	}
 	table := x.Writer.Snapshot().Relation(r.Owned.OID)
-	if !r.NumbersIdentity(table) || slices.Contains(dropped, table.ID()) {
+	if !r.IsIdentitySequenceOf(table) || slices.Contains(dropped, table.ID()) {
 		return nil
 	}
 	column := "column " + table.Columns[r.Owned.Sub-1].Name + " of table " + table.Name

@@ -228,8 +228,8 @@ func (x indexDDL) attachIndex(whole *desc.Relation, a *logical.AttachIndex) erro
 		}
 	}
 	def := x.remapIndex(whole.Index, table, part)
-	exclusion := table.Excluding(whole.OID)
-	if !sameIndex(&def, index.Index) || exclusion != nil && !sameExclusion(exclusion, part.Excluding(index.OID)) {
+	exclusion := table.ExclusionConstraint(whole.OID)
+	if !sameIndex(&def, index.Index) || exclusion != nil && !sameExclusion(exclusion, part.ExclusionConstraint(index.OID)) {
 		return refuse(pgerr.InvalidObjectDefinition, "The index definitions do not match.")
 	}
 	of := slices.IndexFunc(table.Uniques, func(u desc.Unique) bool { return u.Index == whole.OID })
@@ -311,7 +311,7 @@ func (x indexDDL) cloneIndex(index *desc.Relation, child types.OID, fresh, inval
 	def := x.remapIndex(index.Index, parent, r)
 	switch {
 	case r.Source == nil:
-	case parent.Excluding(index.OID) != nil:
+	case parent.ExclusionConstraint(index.OID) != nil:
 		return pgerr.Unsupported("an exclusion constraint on a table with the foreign partition \"%s\"", r.Name)
 	case !def.Unique:
 		return nil
@@ -330,7 +330,7 @@ func (x indexDDL) cloneIndex(index *desc.Relation, child types.OID, fresh, inval
 			have := snapshot.Relation(oid)
 			at := slices.IndexFunc(r.Uniques, func(u desc.Unique) bool { return u.Index == oid })
 			if have.Index.Parent == 0 && (invalid || !have.Index.Invalid) && (of == nil || at >= 0) &&
-				sameExclusion(r.Excluding(oid), parent.Excluding(index.OID)) && sameIndex(have.Index, &def) {
+				sameExclusion(r.ExclusionConstraint(oid), parent.ExclusionConstraint(index.OID)) && sameIndex(have.Index, &def) {
 				if of != nil {
 					if err := x.changeRelation(child, func(r *desc.Relation) { r.Uniques[at].Parent = of.OID }); err != nil {
 						return err

@@ -131,7 +131,7 @@ func (x inheritanceDDL) newBound(r, parent *desc.Relation, b *logical.PartitionB
 }
 
 func (x inheritanceDDL) withModulus(parent *desc.Relation, m int32) string {
-	for _, oid := range parent.Heirs() {
+	for _, oid := range parent.ChildrenWithDetaching() {
 		if p := x.Writer.Snapshot().Relation(oid); p != nil && p.Bound != nil && p.Bound.Modulus == m {
 			return p.Name
 		}
@@ -214,7 +214,7 @@ func (x inheritanceDDL) unlinkFromParents(r *desc.Relation) error {
 		if x.Writer.Snapshot().Relation(oid) == nil {
 			continue
 		}
-		if err := x.changeRelation(oid, func(p *desc.Relation) { p.Disown(r.OID) }); err != nil {
+		if err := x.changeRelation(oid, func(p *desc.Relation) { p.RemoveChild(r.OID) }); err != nil {
 			return err
 		}
 	}

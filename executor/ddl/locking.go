@@ -176,7 +176,7 @@ func (w *lockingWriter) lockDependency(needed desc.ID) error {
 	case *desc.Relation:
 		old := before.(*desc.Relation).Columns
 		if !slices.EqualFunc(old, now.Columns[:min(len(old), len(now.Columns))], sameValues) {
-			return catalog.Overtaken()
+			return catalog.ConcurrentUpdateError()
 		}
 	}
 	return nil
@@ -186,7 +186,7 @@ func (w *lockingWriter) lockDependency(needed desc.ID) error {
 func (x editor) droppedError(id desc.ID) error {
 	switch was := x.locking.bound.Get(id.Class, id.OID).(type) {
 	case nil:
-		return catalog.Overtaken()
+		return catalog.ConcurrentUpdateError()
 	case *desc.Relation:
 		return pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" does not exist", was.Name)
 	default:

@@ -27,7 +27,7 @@ func (x *Executor) Refresh(view types.OID, empty, concurrently bool) (indexes []
 	case concurrently:
 		return nil, nil
 	}
-	former := &desc.Former{Storage: r.Storage, Since: r.Since, Before: r.Before}
+	former := &desc.FormerStorage{Storage: r.Storage, Since: r.Since, Before: r.Before}
 	if err := x.TruncateStorage(view); err != nil {
 		return nil, err
 	}

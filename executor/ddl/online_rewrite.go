@@ -49,7 +49,7 @@ func (x foreignKeyDDL) skipsValidation(r, target *desc.Relation, f *desc.Foreign
 	if o == nil {
 		return false, nil
 	}
-	tables := append(r.Family(snapshot), target.Family(snapshot)...)
+	tables := append(r.InheritanceTree(snapshot), target.InheritanceTree(snapshot)...)
 	if o.Scripted {
 		return slices.ContainsFunc(tables, o.Deferring), nil
 	}

@@ -15,7 +15,7 @@ import (
 func (x operatorDDL) createOperatorClass(u *logical.CreateOperatorClass) error {
 	c := u.Class
 	if c.Family == 0 {
-		family := desc.MethodsOwn(desc.ClassOpFamily, c.Method, c.Schema, c.Name)
+		family := desc.OpClassLookup(desc.ClassOpFamily, c.Method, c.Schema, c.Name)
 		taken, err := x.claimName(family)
 		if err != nil {
 			return err

@@ -142,7 +142,7 @@ func (x ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 			return nil, err
 		}
 		n := len(objects)
-		for o := range other.Own() {
+		for o := range other.LocalObjects() {
 			for named := range desc.RolesOf(o) {
 				if named == role {
 					n++

@@ -57,7 +57,7 @@ func columnID(relation types.OID, n int16) desc.ID {
 func retypedColumns(s catalog.Snapshot, r *desc.Relation, actions []logical.Action) (list []desc.ID) {
 	for _, a := range actions {
 		if a, ok := a.(*logical.SetType); ok && !a.Generated && int(a.Column) <= len(r.Columns) {
-			for _, member := range r.Family(s) {
+			for _, member := range r.InheritanceTree(s) {
 				n, _ := member.Column(r.Columns[a.Column-1].Name)
 				list = append(list, columnID(member.OID, n))
 			}
@@ -223,7 +223,7 @@ func (x rebuildDDL) rebuildDependent(o dependent) error {
 	if now == "" { // dropped, or a trigger without WHEN
 		return nil
 	} else if now != saved {
-		return catalog.Overtaken()
+		return catalog.ConcurrentUpdateError()
 	}
 	leave, err := x.Under(rebuildSettings)
 	if err != nil {

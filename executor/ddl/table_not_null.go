@@ -73,7 +73,7 @@ func (x editor) recordNotNulls(table types.OID) error {
 
 // recordedID returns an object's ID, after recording it if it is a NOT NULL constraint with a derived OID.
 func (x editor) recordedID(id desc.ID) (desc.ID, error) {
-	if id.Class != desc.ClassConstraint || x.Writer.Snapshot().Holder(id.OID) != nil {
+	if id.Class != desc.ClassConstraint || x.Writer.Snapshot().OwningRelation(id.OID) != nil {
 		return id, nil
 	}
 	r, k := system.FindNotNull(x.Writer.Snapshot(), id.OID)

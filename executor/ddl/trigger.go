@@ -31,7 +31,7 @@ func (x triggerDDL) createTrigger(u *logical.CreateTrigger) error {
 		return ErrChanged
 	}
 	if r.Partition != nil && t.Type&desc.ForRow != 0 {
-		for _, part := range r.Family(snapshot)[1:] {
+		for _, part := range r.InheritanceTree(snapshot)[1:] {
 			if err := privilege.Relation(part).Allows(snapshot, x.User, desc.Trigger); err != nil {
 				return err
 			}

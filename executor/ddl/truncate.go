@@ -55,7 +55,7 @@ func (x storageDDL) truncate(u *logical.Truncate) error {
 		}
 		for i := first; i < len(list) && !u.Only[oid]; i++ {
 			for _, child := range list[i].Children {
-				if r := x.Writer.Snapshot().Relation(child); r != nil && r.TempOfOther(u.Temp) {
+				if r := x.Writer.Snapshot().Relation(child); r != nil && r.IsOtherSessionsTemp(u.Temp) {
 					continue
 				}
 				if err := add(child, false); err != nil {
@@ -82,7 +82,7 @@ func (x storageDDL) truncate(u *logical.Truncate) error {
 				}
 				round = append(round, oid)
 				if child.Partition != nil { // its rows are in its partitions
-					for _, part := range child.Family(x.Writer.Snapshot())[1:] {
+					for _, part := range child.InheritanceTree(x.Writer.Snapshot())[1:] {
 						if !chosen[part.OID] {
 							round = append(round, part.OID)
 						}

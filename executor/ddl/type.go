@@ -166,7 +166,7 @@ func (x typeDDL) alterEnum(u *logical.AlterEnum) error {
 	}
 	if at == len(t.Labels) {
 		labels := t.Labels
-		t = t.Appending()
+		t = t.CloneForAppend()
 		if !committed && at < cap(labels) && labels[:at+1][at].OID == 0 {
 			t.Labels = labels // append in place: the type is uncommitted, so no other transaction shares the slice
 		}

@@ -103,7 +103,7 @@ func (p *Pruner) buckets(cond expr.Expr) *placement.BucketSet {
 // compares reports whether call is a built-in equality whose argument number side is the distribution column, and whose
 // other argument has a type that hashes the same way. Such a condition selects a single bucket.
 func (p *Pruner) compares(call *expr.Call, side int) bool {
-	if !call.Func.Equality || call.Func.OID >= desc.FirstUser || len(call.Args) != 2 || collate.Loose(uint32(call.Under())) {
+	if !call.Func.Equality || call.Func.OID >= desc.FirstUser || len(call.Args) != 2 || collate.Loose(uint32(call.InputCollation())) {
 		return false
 	}
 	column, ok := stripRelabel(call.Args[side]).(*expr.Column)

@@ -295,5 +295,5 @@ func mayRunQueries(e expr.Expr) bool {
 	case *expr.Cast:
 		return e.Method == expr.ToDomain
 	}
-	return expr.CallsItself(e, func(f *function.Func) bool { return f.HasBody() && f.Volatility != function.Immutable })
+	return expr.NodeCalls(e, func(f *function.Func) bool { return f.HasBody() && f.Volatility != function.Immutable })
 }

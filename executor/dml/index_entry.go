@@ -89,9 +89,9 @@ func (w *tableWriter) makeEntry(x *table.Index, e *index.Entry, keys, cols []*ve
 	}
 	held, row, made := make([]*vector.Vector, len(keys)), bytes.Clone(rowKey), new(index.Entry)
 	for k, v := range keys {
-		held[k] = v.Held(i)
+		held[k] = v.CopyRow(i)
 	}
-	if _, err := w.env.Leave(func() error {
+	if _, err := w.env.RunAbandonable(func() error {
 		*made = x.Entry(index.Entry{}, held, nil, i, row)
 		return nil
 	}); err != nil {

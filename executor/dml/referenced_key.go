@@ -262,7 +262,7 @@ func textConstant(value string) *vector.Vector {
 // convertViaText converts a value to another type through its text form.
 func convertViaText(env *op.Env, v *vector.Vector, t *types.Type) (*vector.Vector, error) {
 	out := vector.New(t, 1)
-	if err := format.ParseText(env.Format, t.Undomained(), -1, string(format.AppendText(nil, env.Format, v, v.Index(0))), out, 0); err != nil {
+	if err := format.ParseText(env.Format, t.BaseType(), -1, string(format.AppendText(nil, env.Format, v, v.Index(0))), out, 0); err != nil {
 		return nil, err
 	}
 	out.Const = true

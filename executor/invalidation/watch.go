@@ -59,10 +59,10 @@ func (l Log) Unlogged(view kv.View, c catalog.Snapshot, w Watch, started datetim
 
 // Inputs returns the tables whose writers append to the log, with their partitions.
 func (l Log) Inputs(c catalog.Snapshot) []*desc.Relation {
-	tables := c.Relation(l.Relation.Dataflow.Feeds[0].Table).Family(c)
+	tables := c.Relation(l.Relation.Dataflow.Feeds[0].Table).InheritanceTree(c)
 	for _, j := range joinsOf(c) {
 		if j.log.OID == l.Relation.OID && !j.denied {
-			tables = append(tables, j.table.Family(c)...)
+			tables = append(tables, j.table.InheritanceTree(c)...)
 		}
 	}
 	return tables

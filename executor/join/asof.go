@@ -47,7 +47,7 @@ func NewAsOf(env *op.Env, node *plan.AsOf, left, right op.Operator) (*AsOf, erro
 	var err error
 	a.left, a.right, a.held, err = newCursors(env, ordered{node.Left, left, node.LeftKeys}, ordered{node.Right, right, node.RightKeys},
 		func(i int, t *types.Type) sort.Key {
-			return sort.NewKey(t, env.OrderCollation(t, node.Compares[i].Under()), false, false)
+			return sort.NewKey(t, env.OrderCollation(t, node.Compares[i].InputCollation()), false, false)
 		})
 	if err != nil {
 		return nil, err

@@ -31,7 +31,7 @@ func (h *Hash) resetBuild() {
 	var collations []types.OID
 	for i, k := range h.node.RightKeys {
 		keys = append(keys, k.Type())
-		collations = append(collations, h.node.Equals[i].Under())
+		collations = append(collations, h.node.Equals[i].InputCollation())
 	}
 	h.build = build{table: hash.New(keys, collations).Under(h.env), rows: op.NewBatch(h.node.Right.Output(), 1)}
 	for k, place := range h.right.places { // a key that is a plain column is stored once

@@ -217,7 +217,7 @@ func (h *Hash) openLeft(filters []*hash.Filter) error {
 func (h *Hash) filters(later int) (list []*hash.Filter) {
 	t := h.build.table
 	for _, f := range h.node.Filters {
-		keys, under := t.Keys.Cols[f.Key], h.node.Equals[f.Key].Under()
+		keys, under := t.Keys.Cols[f.Key], h.node.Equals[f.Key].InputCollation()
 		if later == 0 {
 			list = append(list, hash.NewFilterOf(keys, t.Len(), h.node.Left.Estimate().Rows, under))
 			continue

@@ -72,7 +72,7 @@ type Clone interface {
 func (e *Env) ForWorker() *Env {
 	env, values := *e, *e.Env
 	values.InitPlans = nil
-	values.Env, values.Outer = values.Env.Beside(), maps.Clone(values.Outer)
+	values.Env, values.Outer = values.Env.ForWorker(), maps.Clone(values.Outer)
 	if values.Outer == nil {
 		values.Outer = map[expr.ColumnID]*vector.Vector{}
 	}

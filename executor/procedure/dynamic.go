@@ -69,7 +69,7 @@ func (f *frame) dynamic(e *lang.Expr, using []*lang.Expr) (*dynamic, []*vector.V
 
 // parseDynamic parses an EXECUTE string and caches the result unless the string is long.
 func (f *frame) parseDynamic(text string) (*dynamic, error) {
-	list, err := function.OfText(&f.env, text, parser.Slow, parser.Parse)
+	list, err := function.AbandonableOnText(&f.env, text, parser.Slow, parser.Parse)
 	if err != nil {
 		return nil, err
 	}

@@ -318,7 +318,7 @@ func NeedsSnapshot(list ...expr.Expr) bool {
 		expr.Calls(e, func(f *function.Func) bool {
 			if f.HasBody() && f.Volatility == function.Stable {
 				stable++
-			} else if f.Acts() {
+			} else if f.HasSideEffects() {
 				acting++
 			}
 			return false
@@ -331,7 +331,7 @@ func NeedsSnapshot(list ...expr.Expr) bool {
 func isConstant(e expr.Expr) bool {
 	ok := true
 	expr.Walk(e, func(e expr.Expr) bool {
-		ok = ok && !expr.CallsItself(e, func(f *function.Func) bool { return f.Volatility != function.Immutable })
+		ok = ok && !expr.NodeCalls(e, func(f *function.Func) bool { return f.Volatility != function.Immutable })
 		switch c := e.(type) {
 		case *expr.Param, *expr.JSON:
 			ok = false

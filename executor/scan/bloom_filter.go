@@ -30,14 +30,14 @@ func (s *segmentSource) findBloomProbes(t *column.Table) (list []bloomProbe) {
 	}
 	for _, e := range s.out.conds {
 		call, ok := e.(*expr.Call)
-		if !ok || !call.Func.Equality || len(call.Args) != 2 || collate.Loose(uint32(call.Under())) {
+		if !ok || !call.Func.Equality || len(call.Args) != 2 || collate.Loose(uint32(call.InputCollation())) {
 			continue
 		}
 		for side, arg := range call.Args {
 			c, ok := arg.(*expr.Column)
 			value := call.Args[1-side]
 			at := slices.IndexFunc(s.node.Out, func(o plan.Column) bool { return ok && o.ID == c.ID })
-			if at < 0 || at >= len(s.node.Numbers) || !kernel.Bytewise(c.T, call.Under()) || widened(c.T) != widened(value.Type()) || s.dependent(value) {
+			if at < 0 || at >= len(s.node.Numbers) || !kernel.Bytewise(c.T, call.InputCollation()) || widened(c.T) != widened(value.Type()) || s.dependent(value) {
 				continue
 			}
 			by, err := eval.Compile(value, nil, s.env.Env)

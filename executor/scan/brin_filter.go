@@ -159,7 +159,7 @@ func (s *segmentSource) brinKey(e expr.Expr, collation types.OID) int {
 }
 
 func (s *segmentSource) brinComparison(call *expr.Call, column expr.Expr, operator string, value expr.Expr, any bool) *brinCond {
-	key, t := s.brinKey(column, call.Under()), value.Type()
+	key, t := s.brinKey(column, call.InputCollation()), value.Type()
 	if any {
 		t = t.Root().Elem
 	}

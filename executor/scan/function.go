@@ -79,7 +79,7 @@ func NewSetCall(env *op.Env, e expr.Expr, layout eval.Layout, columns []*types.T
 		return nil, pgerr.Unsupported("function %s", call.Func.Name)
 	}
 	s.call = call
-	if fn := readonly.Guard(call.Func.Under(call.Under()), env.Env.Env); fn != call.Func {
+	if fn := readonly.Guard(call.Func.ForCollation(call.InputCollation()), env.Env.Env); fn != call.Func {
 		refused := *call
 		refused.Func = fn
 		s.call = &refused

@@ -211,7 +211,7 @@ func mergeSpans(spans []kv.Span, points bool) []kv.Span {
 // base. It returns them sorted and without duplicates.
 func (l *keyRange) inKeys(v *vector.Vector, c table.KeyColumn, base []byte) ([][]byte, error) {
 	zone, base := l.zone, bytes.Clone(base)
-	return function.Apart(l.env, v, 0, func(v *vector.Vector, _ int) ([][]byte, error) { return elementKeys(v, c, base, zone) })
+	return function.AbandonableOnRow(l.env, v, 0, func(v *vector.Vector, _ int) ([][]byte, error) { return elementKeys(v, c, base, zone) })
 }
 
 func elementKeys(v *vector.Vector, c table.KeyColumn, base []byte, zone *datetime.Zone) ([][]byte, error) {

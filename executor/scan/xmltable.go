@@ -67,7 +67,7 @@ func (t *xmlTable) open() (*xmlRows, error) {
 		return nil, err
 	}
 	how := t.env.Formats(v, 0)
-	document, err := function.Apart(t.env.Env.Env, v, 0, func(v *vector.Vector, i int) (*xml.Node, error) {
+	document, err := function.AbandonableOnRow(t.env.Env.Env, v, 0, func(v *vector.Vector, i int) (*xml.Node, error) {
 		return xml.Read(string(xml.AppendText(nil, v.String(i))), how.Warn)
 	})
 	if err != nil {

@@ -163,7 +163,7 @@ func (t *encodedText) add(f *File, v *vector.Vector, sel []int32, nulls *vector.
 // decodeText decodes a string column into v from its lengths and data, and returns the unread rest of data. Large
 // values, which are stored outside the block, are read from f.
 func decodeText(v *vector.Vector, lengths, data []byte, f *File) ([]byte, error) {
-	if rest, ok := v.SetInTurn(lengths, data); ok { // it refuses outOfBlock, which exceeds the size of any block
+	if rest, ok := v.SetConsecutive(lengths, data); ok { // it refuses outOfBlock, which exceeds the size of any block
 		return rest, nil
 	} else if f == nil {
 		return nil, errCut

@@ -26,7 +26,7 @@ func Equality(c Catalog, key, column Operand) string {
 
 // operandTypes returns the types to which Equality casts its operands.
 func operandTypes(c Catalog, key, column *types.Type) (left, right types.OID) {
-	own := key.Undomained()
+	own := key.BaseType()
 	if own.Like != nil {
 		return own.OID, own.OID
 	}
@@ -39,14 +39,14 @@ func operandTypes(c Catalog, key, column *types.Type) (left, right types.OID) {
 
 // hasUserCast reports whether CREATE CAST has defined a conversion that may change the value.
 func hasUserCast(c Catalog, from *types.Type, to types.OID) bool {
-	found, ok := c.Find(desc.CastBetween(from.Undomained().OID, to)).(*desc.Cast)
+	found, ok := c.Find(desc.CastBetween(from.BaseType().OID, to)).(*desc.Cast)
 	return ok && found.Method != types.Binary
 }
 
 // UserCast returns the "::type" that Equality applies to a referencing value if that cast is user-defined, and
 // otherwise "".
 func UserCast(c Catalog, key, column *types.Type) string {
-	if key.Undomained().OID == column.Undomained().OID {
+	if key.BaseType().OID == column.BaseType().OID {
 		return ""
 	}
 	if _, right := operandTypes(c, key, column); hasUserCast(c, column, right) {

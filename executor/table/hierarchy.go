@@ -38,7 +38,7 @@ func (f *Hierarchy) Of(key []byte) (*Member, error) {
 	if m := f.members[storage]; m != nil {
 		return m, nil
 	}
-	if r := f.catalog.Stored(storage); r != nil {
+	if r := f.catalog.RelationByStorage(storage); r != nil {
 		return f.Member(r)
 	}
 	return nil, pgerr.Internal("storage %d holds no rows of %s", storage, f.Named.Desc.Name)

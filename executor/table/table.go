@@ -130,7 +130,7 @@ func Open(rel *desc.Relation, catalog Catalog) (*Table, error) {
 		if x == nil {
 			return nil, pgerr.Internal("index %d of %s is gone", oid, rel.Name)
 		}
-		i, err := openIndex(x, rel.Excluding(oid), catalog)
+		i, err := openIndex(x, rel.ExclusionConstraint(oid), catalog)
 		if err != nil {
 			return nil, err
 		}

@@ -61,7 +61,7 @@ func (a *aggregate) fresh(groups int) (function.Aggregator, error) {
 // smallAndExact reports whether the aggregate's partial states are cheap to merge, and give exactly the same result in
 // any merge order.
 func (a *aggregate) smallAndExact() bool {
-	if n := a.call.node; !n.Func.Own() || n.T.Phys == types.Bytes {
+	if n := a.call.node; !n.Func.IsBuiltin() || n.T.Phys == types.Bytes {
 		return false
 	}
 	state, err := a.fresh(0)

@@ -46,7 +46,7 @@ func newBatched(w *Window) *batched {
 
 func (b *batched) method(c *call) func(*call, *vector.Vector) error {
 	n, frame := c.node, &b.w.node.Frame
-	if !n.Func.Own() || n.Filter != nil || frame.StartValue != nil || frame.EndValue != nil {
+	if !n.Func.IsBuiltin() || n.Filter != nil || frame.StartValue != nil || frame.EndValue != nil {
 		return nil
 	}
 	a, ok := c.run.(*aggregate)

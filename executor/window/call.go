@@ -30,7 +30,7 @@ func newCall(w *Window, n *expr.Window, first int) (*call, error) {
 	switch impl := n.Func.Impl; {
 	case impl != nil && impl.Window != nil:
 		c.run, err = impl.Window(&c.site)
-		c.ahead = !impl.Behind
+		c.ahead = !impl.NoLookahead
 	case impl != nil && impl.Agg != nil:
 		a := &aggregate{call: c}
 		a.movingFloats, err = newMovingFloats(c)

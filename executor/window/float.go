@@ -22,7 +22,7 @@ type movingFloats struct {
 
 func newMovingFloats(c *call) (m movingFloats, err error) {
 	node := c.w.node
-	if !c.site.Moving || !c.node.Func.Own() || node.Frame.Exclude != logical.ExcludeNone {
+	if !c.site.Moving || !c.node.Func.IsBuiltin() || node.Frame.Exclude != logical.ExcludeNone {
 		return m, nil
 	}
 	state, err := (&aggregate{call: c}).fresh(0)

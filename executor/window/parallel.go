@@ -75,7 +75,7 @@ func (w *Window) canSkip() bool {
 	return !slices.ContainsFunc(w.calls, func(c *call) bool {
 		a, ok := c.run.(*aggregate)
 		if !ok {
-			return !c.node.Func.Own() // other window functions may rely on being called for every row
+			return !c.node.Func.IsBuiltin() // other window functions may rely on being called for every row
 		}
 		if !c.site.Moving {
 			return false

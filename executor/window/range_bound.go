@@ -55,13 +55,13 @@ func newRangeBound(w *Window, offset *vector.Vector, start bool) (*rangeBound, e
 	// of adding it, and less tests value ≤ bound instead of value ≥ bound.
 	sub, less := (bound == logical.Preceding) != desc, start == desc
 	call.Args = append(call.Args, expr.NewConst(types.BoolType, sub), expr.NewConst(types.BoolType, less))
-	if t := fn.Args[0]; fn.Own() && (t == types.Timestamp || t == types.Timestamptz) {
+	if t := fn.Args[0]; fn.IsBuiltin() && (t == types.Timestamp || t == types.Timestamptz) {
 		e.shift, e.fixed = w.fixedLength(vector.Of[datetime.Interval](offset)[0], t)
 		if e.less = less; sub {
 			e.shift = -e.shift
 		}
 	}
-	if e.monotonic = fn.Own(); fn.Args[2].Phys == types.Interval && !e.fixed {
+	if e.monotonic = fn.IsBuiltin(); fn.Args[2].Phys == types.Interval && !e.fixed {
 		e.monotonic = e.monotonic && fn.Args[0] != types.Timestamptz && vector.Of[datetime.Interval](offset)[0].Months == 0
 	}
 	var err error

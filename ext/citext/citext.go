@@ -59,5 +59,5 @@ func form(lower func(string) string) *types.Form {
 }
 
 func hash(c *function.Call, s string, seed uint64) uint64 {
-	return loop.HashBytes([]byte(c.Func.Args[0].Root().Form.Compared(s)), seed)
+	return loop.HashBytes([]byte(c.Func.Args[0].Root().Form.SortKey(s)), seed)
 }

@@ -35,7 +35,7 @@ func (st *statement) value(r ext.Record, column string) safesql.SQL {
 	if !found || st.err != nil {
 		return safesql.Text("NULL")
 	}
-	v := vector.New(t.Undomained(), 1)
+	v := vector.New(t.BaseType(), 1)
 	st.err = ext.SetValue(textStyle(st.s), v, 0, text)
 	v.Const, st.args = true, append(st.args, v)
 	return safesql.Format("$%s", safesql.Int(int64(len(st.args))))

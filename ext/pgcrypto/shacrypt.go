@@ -68,7 +68,7 @@ func limitRounds(c *function.Call, n int) int {
 		}
 		notice := pgerr.Newf(pgerr.NumericValueOutOfRange, "rounds=%d %s (%d), using %d instead", n, how, limited, limited)
 		notice.Severity = "NOTICE"
-		c.Env.Format.Tell(notice)
+		c.Env.Format.SendNotice(notice)
 	}
 	return limited
 }

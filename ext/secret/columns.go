@@ -37,7 +37,7 @@ func withViews(c catalog.Snapshot, labels map[desc.ID]string) map[types.OID]*des
 	found := map[types.OID]*desc.Relation{}
 	for on := range labels {
 		if table := c.Relation(on.OID); table != nil {
-			for _, r := range table.Family(c) {
+			for _, r := range table.InheritanceTree(c) {
 				found[r.OID] = r
 			}
 		}

@@ -181,7 +181,7 @@ func (c *Column) bytesInto(out *vector.Vector, codes []int32, at Place, n int, s
 			if room[0] = 0; first > 0 {
 				room[0] = c.packed.at(first - 1)
 			}
-			vector.LentInTurn(views[from:], c.bytes, room[0], ends)
+			vector.SetBorrowedViews(views[from:], c.bytes, room[0], ends)
 		}
 	default:
 		for _, i := range sel {

@@ -31,7 +31,7 @@ func Convert(values *format.Context, from *vector.Vector, n int, to *vector.Vect
 				return err
 			}
 		}
-		if nested := as.Type.Undomained(); from.Type == types.JSONB && (nested.IsArray() || nested.Kind == types.Composite) {
+		if nested := as.Type.BaseType(); from.Type == types.JSONB && (nested.IsArray() || nested.Kind == types.Composite) {
 			text = append(text[:0], Literal(as.Type, from.Bytes(i))...)
 		} else if text, err = format.Text(text[:0], values, from, i); err != nil {
 			return err

@@ -11,7 +11,7 @@ import (
 // Literal is a nested value (package jsonb's form) as PostgreSQL writes it for a type that a query gives: arrays in braces, the keys of
 // an object as the fields of a composite type. For any other type it is the value's own text.
 func Literal(t *types.Type, value []byte) string {
-	root := t.Undomained()
+	root := t.BaseType()
 	kind := jsonb.KindOf(value)
 	switch {
 	case kind == jsonb.String:
@@ -23,7 +23,7 @@ func Literal(t *types.Type, value []byte) string {
 				list = append(list, "NULL")
 				return true
 			}
-			nested := jsonb.KindOf(element) == jsonb.Array && !root.Elem.Undomained().IsArray() && !isJSON(root.Elem)
+			nested := jsonb.KindOf(element) == jsonb.Array && !root.Elem.BaseType().IsArray() && !isJSON(root.Elem)
 			of := root.Elem
 			if nested { // another dimension
 				of = root
@@ -50,7 +50,7 @@ func Literal(t *types.Type, value []byte) string {
 	return string(jsonb.AppendText(nil, value))
 }
 
-func isJSON(t *types.Type) bool { return t.Undomained() == types.JSON || t.Undomained() == types.JSONB }
+func isJSON(t *types.Type) bool { return t.BaseType() == types.JSON || t.BaseType() == types.JSONB }
 
 // memberLiteral is Literal for an element or a field. One of type json keeps the quotes of a string.
 func memberLiteral(t *types.Type, value []byte) string {

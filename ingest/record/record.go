@@ -88,7 +88,7 @@ func (f Field) InputText(t *types.Type) (string, error) {
 	if err := budget.Check(int64(format.ParseCost(len(f.Text)))); err != nil {
 		return "", err
 	}
-	root := t.Undomained()
+	root := t.BaseType()
 	switch isJSON := root == types.JSONB || root == types.JSON; {
 	case isJSON && f.Kind == String:
 		quoted, err := gojson.Marshal(f.Text)

@@ -89,7 +89,7 @@ func Pushable(c plan.Column, index int, conds []expr.Expr, own map[expr.ColumnID
 	for _, cond := range conds {
 		op, value, ok := clause.MatchComparison(cond, key, own, &desc.IndexKey{})
 		if ok && (op == "=" && !estimate.Nondeterministic(cond.(*expr.Call)) ||
-			collate.Bytewise(uint32(cond.(*expr.Call).Under()))) {
+			collate.Bytewise(uint32(cond.(*expr.Call).InputCollation()))) {
 			list = append(list, plan.PushedComparison{Column: index, Op: op, Value: value, Cond: cond})
 		}
 	}

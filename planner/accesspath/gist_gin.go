@@ -180,7 +180,7 @@ func matchSpatial(c expr.Expr, def *desc.IndexDef, pos int, key expr.Expr) (at p
 // agreesWithKey reports whether an index finds all rows for which the function of an operator of its class is true. It finds no
 // nulls, which a function that is not strict may accept.
 func (s *Selector) agreesWithKey(f *function.Func, k *desc.IndexKey) bool {
-	return f.Own() || (f.Strict || k.Function == 0) && !s.hasOtherCtype(k)
+	return f.IsBuiltin() || (f.Strict || k.Function == 0) && !s.hasOtherCtype(k)
 }
 
 // hasOtherCtype reports whether a key's terms follow another LC_CTYPE than the operators of its extension do. It still serves patterns.
@@ -204,7 +204,7 @@ func (s *Selector) matchOperator(c, key expr.Expr, class types.OID,
 		// The index compares its terms byte by byte, and would miss matches under a nondeterministic collation.
 		return 0, nil
 	}
-	if (call.Func.OID == textILike || call.Func.OID == textIRegex) && s.Opts.Env.CaseRules(call.Under()).HasOwnI() {
+	if (call.Func.OID == textILike || call.Func.OID == textIRegex) && s.Opts.Env.CaseRules(call.InputCollation()).HasOwnI() {
 		// The index folds its terms by the rules that all languages share.
 		return 0, nil
 	}

@@ -32,7 +32,7 @@ func (s *Selector) children(f *logical.TableRef, conds []expr.Expr) (list []*log
 	}
 	list = []*logical.TableRef{}
 	for _, r := range leaves {
-		if r.TempOfOther(s.Opts.TempSchema) {
+		if r.IsOtherSessionsTemp(s.Opts.TempSchema) {
 			continue
 		}
 		if m := childRef(f, r, len(list)+1); s.Opts.Checks == planctx.ExcludeNone ||

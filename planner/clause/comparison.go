@@ -48,7 +48,7 @@ func CollationMatches(call *expr.Call, k *desc.IndexKey) bool {
 			return false
 		}
 	}
-	c := call.Under()
+	c := call.InputCollation()
 	if c != k.Collation && c != 0 && call.Args[0].Type().NestsJSONB() { // release 0.5 stored such keys in code point order
 		return false
 	}
@@ -142,7 +142,7 @@ func MatchEquiJoin(c expr.Expr, left, right map[expr.ColumnID]bool) (*expr.Call,
 // UnderCollation returns operand e with the collation of the comparison call attached, if that collation is
 // nondeterministic (for example case-insensitive). The operand then hashes and compares correctly on its own.
 func UnderCollation(call *expr.Call, e expr.Expr) expr.Expr {
-	if c := call.Under(); estimate.Nondeterministic(call) && e.Collation() != c {
+	if c := call.InputCollation(); estimate.Nondeterministic(call) && e.Collation() != c {
 		return &expr.Cast{Typing: expr.Typing{T: e.Type(), M: e.Mod(), C: c}, Arg: e, Method: expr.Relabel,
 			Form: expr.AsSQL}
 	}

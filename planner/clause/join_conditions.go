@@ -78,7 +78,7 @@ func matchInequality(c expr.Expr, left, right map[expr.ColumnID]bool) (found pla
 	if op == "" || op == "=" || !MentionsOnly(r, right, left) || !MentionsOnly(l, left, right) {
 		return found, false
 	}
-	found = plan.Inequality{Cond: c, Collation: call.Under(), Greater: op[0] == '>', OrEqual: len(op) == 2}
+	found = plan.Inequality{Cond: c, Collation: call.InputCollation(), Greater: op[0] == '>', OrEqual: len(op) == 2}
 	if test != nil {
 		found.LeftOrNull, found.RightOrNull = estimate.NullTogether(test.Arg, l), estimate.NullTogether(test.Arg, r)
 		if !found.LeftOrNull && !found.RightOrNull {
@@ -106,7 +106,7 @@ func Disjunction(on []expr.Expr, left, right map[expr.ColumnID]bool) (expr.Expr,
 			for _, part := range expr.Conjuncts(arm) {
 				if call, l, r, ok := MatchEquiJoin(part, left, right); ok {
 					if l, r = Widened(l, r); HashCompatible(l, r) {
-						arms = append(arms, plan.Arm{Left: l, Right: r, Collation: call.Under()})
+						arms = append(arms, plan.Arm{Left: l, Right: r, Collation: call.InputCollation()})
 						break
 					}
 				}

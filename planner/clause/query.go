@@ -11,7 +11,7 @@ import (
 
 // WithRowGoal returns q, or a copy of it, with a row goal: the number or fraction of its rows that are expected to be
 // read. The planner then favours plans that return those first rows quickly.
-func WithRowGoal(q *logical.Query, first logical.Soon) *logical.Query {
+func WithRowGoal(q *logical.Query, first logical.TupleFraction) *logical.Query {
 	if q.Soon == first {
 		return q
 	}

@@ -415,7 +415,7 @@ func Operator(n *expr.Call) string {
 }
 
 // Nondeterministic reports whether a call compares under a nondeterministic collation.
-func Nondeterministic(n *expr.Call) bool { return collate.Loose(uint32(n.Under())) }
+func Nondeterministic(n *expr.Call) bool { return collate.Loose(uint32(n.InputCollation())) }
 
 func operator(n *expr.Call) string {
 	switch {

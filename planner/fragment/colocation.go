@@ -139,7 +139,7 @@ func equalities(cond expr.Expr) (list []equality) {
 	for _, conjunct := range expr.Conjuncts(cond) {
 		call, ok := conjunct.(*expr.Call)
 		if !ok || !call.Func.Equality || call.Func.OID >= desc.FirstUser || len(call.Args) != 2 ||
-			collate.Loose(uint32(call.Under())) {
+			collate.Loose(uint32(call.InputCollation())) {
 			continue
 		}
 		family := hashFamily(call.Args[0].Type())

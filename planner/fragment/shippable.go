@@ -83,7 +83,7 @@ func nodeShippable(e expr.Expr) bool {
 	case *expr.XML, *expr.JSON, *expr.CurrentOf:
 		return false
 	}
-	return !expr.CallsItself(e, func(f *function.Func) bool { return !functionShippable(f) })
+	return !expr.NodeCalls(e, func(f *function.Func) bool { return !functionShippable(f) })
 }
 
 // timeTypes are the types whose stable functions depend only on the time zone, the date style and the transaction time,
@@ -104,7 +104,7 @@ func HasForeignChildren(snapshot catalog.Snapshot, q *logical.Query) bool {
 	foreign := func(r *desc.Relation) bool { return r.Source != nil }
 	for _, u := range q.Uses {
 		if r := snapshot.Relation(u.Relation); r != nil && len(r.Children) > 0 &&
-			slices.ContainsFunc(r.Family(snapshot)[1:], foreign) {
+			slices.ContainsFunc(r.InheritanceTree(snapshot)[1:], foreign) {
 			return true
 		}
 	}

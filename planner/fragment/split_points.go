@@ -32,7 +32,7 @@ type leafTable struct {
 // leafTables returns the leaf partitions of a table that the statement reads, largest first, and their total
 // cardinality.
 func (f *Statistics) leafTables(table *desc.Relation) (list []leafTable, rows float64) {
-	for _, r := range table.Family(f.Catalog) {
+	for _, r := range table.InheritanceTree(f.Catalog) {
 		if r.Partition != nil || r != table && !f.Read[r.OID] {
 			continue
 		}

@@ -274,7 +274,7 @@ func windowStreams(q *logical.Query) bool {
 		expr.Walk(t.Expr, func(e expr.Expr) bool {
 			if w, is := e.(*expr.Window); is {
 				impl := w.Func.Impl
-				ok = ok && impl != nil && (impl.Agg != nil || impl.Behind)
+				ok = ok && impl != nil && (impl.Agg != nil || impl.NoLookahead)
 			}
 			return ok
 		})

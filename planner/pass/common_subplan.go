@@ -276,7 +276,7 @@ func (x *Context) merge(a, b plan.Node, l columnMap) plan.Node {
 		if n.Right = x.merge(u.Right, y.Right, l); n.Right != nil && l.equal(u.LeftKeys, y.LeftKeys) &&
 			l.equal(u.RightKeys, y.RightKeys) && l.equal(u.On, y.On) &&
 			slices.EqualFunc(u.Equals, y.Equals,
-				func(c, d *expr.Call) bool { return c.Func == d.Func && c.Under() == d.Under() }) {
+				func(c, d *expr.Call) bool { return c.Func == d.Func && c.InputCollation() == d.InputCollation() }) {
 			n.Out = nil
 			plan.CompleteJoin(&n)
 			return &n

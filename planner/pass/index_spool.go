@@ -53,7 +53,7 @@ func (x *Context) spoolFor(scan *plan.Scan) *plan.Spool {
 		}
 		if call, key, value, ok := clause.MatchEquiJoin(equal, own, outer); ok && !logical.Observable(equal) {
 			if key, value = clause.Widened(key, value); clause.HashCompatible(key, value) && rewrite.CannotFail(key) {
-				s.Keys = append(s.Keys, plan.SpoolKey{Key: key, Value: value, Collation: call.Under(), NullSafe: nullSafe != nil})
+				s.Keys = append(s.Keys, plan.SpoolKey{Key: key, Value: value, Collation: call.InputCollation(), NullSafe: nullSafe != nil})
 			}
 		}
 	}

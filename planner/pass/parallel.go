@@ -376,12 +376,12 @@ func ParallelSafe(conds []expr.Expr) bool {
 	ok := true
 	for _, c := range conds {
 		expr.Walk(c, func(e expr.Expr) bool {
-			if c, is := e.(*expr.Call); is && c.Func.OID < desc.FirstUser && c.Func.Prints() {
+			if c, is := e.(*expr.Call); is && c.Func.OID < desc.FirstUser && c.Func.DependsOnlyOnFormats() {
 				ok = ok && !slices.ContainsFunc(c.Args,
 					func(a expr.Expr) bool { return !function.SelfContained(a.Type()) })
 				return ok
 			}
-			ok = ok && !expr.CallsItself(e, needsSession)
+			ok = ok && !expr.NodeCalls(e, needsSession)
 			switch n := e.(type) {
 			case *expr.Subquery:
 				ok = false
@@ -405,7 +405,7 @@ func needsSession(f *function.Func) bool {
 	if f.OID >= desc.FirstUser {
 		return f.Impl == nil || !f.Impl.Concurrent || f.Parallel != 's' || f.Definer || f.Config != nil
 	}
-	return f.Volatility != function.Immutable && !f.OfTime()
+	return f.Volatility != function.Immutable && !f.DependsOnlyOnTime()
 }
 
 // isSerialKey reports whether a join condition may become a hash key that workers cannot compute.

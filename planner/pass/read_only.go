@@ -144,7 +144,7 @@ func callsUserFunction(e expr.Expr) (found bool) {
 		case *expr.JSONTable:
 			found = true
 		}
-		found = found || expr.CallsItself(e, user)
+		found = found || expr.NodeCalls(e, user)
 		return !found
 	})
 	return found

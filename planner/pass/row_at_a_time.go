@@ -30,7 +30,7 @@ type calls struct {
 }
 
 func (c *calls) add(f *function.Func) bool {
-	c.routines = c.routines || f.HasBody() && f.Acts()
+	c.routines = c.routines || f.HasBody() && f.HasSideEffects()
 	c.formats = c.formats || f.OID < desc.FirstUser && f.Volatility == function.Stable && len(f.Args) > 0
 	switch {
 	case f.HasBody() && strings.Contains(f.Source, "session_replication_role"): // even a stable function can set it
@@ -38,7 +38,7 @@ func (c *calls) add(f *function.Func) bool {
 	case f.OID >= desc.FirstUser && f.Volatility == function.Stable, f.OID < desc.FirstUser &&
 		f.Name == "current_setting":
 		c.observers++
-	case !f.Acts():
+	case !f.HasSideEffects():
 	case f.OID >= desc.FirstUser || !slices.Contains([]string{"nextval", "currval", "lastval", "setval"}, f.Name):
 		c.effects++
 	case f.Name == "nextval":

@@ -74,7 +74,7 @@ func (x *Context) joinWindows(at *plan.Node, anyOrder bool) {
 // showsOrder reports whether the result of an aggregate may expose the order of its input, as string_agg does.
 func showsOrder(c *expr.Aggregate) bool {
 	return len(c.Order) == 0 &&
-		(!c.Func.Own() || c.T.Phys == types.Bytes && c.Func.Name != "min" && c.Func.Name != "max")
+		(!c.Func.IsBuiltin() || c.T.Phys == types.Bytes && c.Func.Name != "min" && c.Func.Name != "max")
 }
 
 // joinable reports whether a window and its sort can, and should, be replaced by a hash join with a grouped copy of the
@@ -88,7 +88,7 @@ func (x *Context) joinable(w *plan.Window, sort *plan.Sort) bool {
 		!slices.EqualFunc(w.Partition, sort.Keys,
 			func(e expr.Expr, k plan.SortKey) bool { return expr.Equal(e, k.Expr) }) ||
 		slices.ContainsFunc(w.Calls,
-			func(c *expr.Window) bool { return !c.Func.Own() || c.Func.Impl == nil || c.Func.Impl.Agg == nil }) {
+			func(c *expr.Window) bool { return !c.Func.IsBuiltin() || c.Func.Impl == nil || c.Func.Impl.Agg == nil }) {
 		return false
 	}
 	return repeatable(w) && !x.Correlated(w) && x.Groups(sort.Keys, sort.Est.Rows)*minPartitionRows <= sort.Est.Rows &&

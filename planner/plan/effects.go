@@ -46,7 +46,7 @@ func NodeEffects(n Node) (found logical.Effects) {
 func SetsConfig(n Node, match func(name string) bool) (found bool) {
 	Expressions(n, func(e expr.Expr) {
 		expr.Walk(e, func(e expr.Expr) bool {
-			if call, ok := e.(*expr.Call); ok && call.Func.Name == "set_config" && call.Func.Own() {
+			if call, ok := e.(*expr.Call); ok && call.Func.Name == "set_config" && call.Func.IsBuiltin() {
 				name := ""
 				if c, ok := call.Args[0].(*expr.Const); ok && !c.Value.Null(0) {
 					name = strings.ToLower(c.Value.String(0))

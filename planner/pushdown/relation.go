@@ -86,7 +86,7 @@ func (t *translator) inline(r *relation, e expr.Expr) expr.Expr {
 		}
 		return nil
 	})
-	if inlined != e && expr.Heavier(inlined, maxExprNodes) {
+	if inlined != e && expr.HasMoreNodes(inlined, maxExprNodes) {
 		t.Refuse("an expression is too large")
 		return e
 	}

@@ -170,7 +170,7 @@ func translatePredicate(c expr.Expr, positions map[expr.ColumnID]int, at func(in
 		}
 		return nil
 	})
-	return moved, !grows || !expr.Heavier(moved, maxPushedNodes)
+	return moved, !grows || !expr.HasMoreNodes(moved, maxPushedNodes)
 }
 
 // maxPushedNodes bounds the size of a predicate that grows as it is pushed down. Each level of subqueries may double

@@ -48,7 +48,7 @@ func (s *Search) fastStartCTE(body *logical.Query, c *logical.CTE, reader *logic
 	if ref, ok := reader.From[0].(*logical.CTERef); !ok || ref.CTE != c {
 		return body
 	}
-	return clause.WithRowGoal(body, logical.Soon{Rows: rowsPerMatch * s.estimator.RowGoal(reader)})
+	return clause.WithRowGoal(body, logical.TupleFraction{Rows: rowsPerMatch * s.estimator.RowGoal(reader)})
 }
 
 // fastStartSubquery replans a FROM subquery so that it returns its first rows quickly, and in the order that the
@@ -78,7 +78,7 @@ func (s *Search) fastStartSubquery(r *joinorder.Relation) (plan.Node, error) {
 	default:
 		q.OrderBy = order
 	}
-	q.Soon = logical.Soon{Rows: s.goal.Current.Rows}
+	q.Soon = logical.TupleFraction{Rows: s.goal.Current.Rows}
 	ref := *f
 	ref.Query = &q
 	s.fastStartDepth++

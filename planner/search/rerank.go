@@ -70,7 +70,7 @@ func outermostScan(node plan.Node) *plan.Scan {
 // are the columns that vary from row to row.
 func boundedCall(cond expr.Expr, own map[expr.ColumnID]bool) *expr.Call {
 	call, ok := cond.(*expr.Call)
-	if !ok || !call.Func.Own() {
+	if !ok || !call.Func.IsBuiltin() {
 		return nil
 	}
 	side := varyingSide(call, own)
@@ -79,7 +79,7 @@ func boundedCall(cond expr.Expr, own map[expr.ColumnID]bool) *expr.Call {
 		if call, ok = call.Args[side].(*expr.Call); !ok {
 			break
 		}
-		if !call.Func.Own() && direction > 0 {
+		if !call.Func.IsBuiltin() && direction > 0 {
 			return call
 		}
 		side = varyingSide(call, own)
@@ -103,7 +103,7 @@ func varyingSide(call *expr.Call, own map[expr.ColumnID]bool) int {
 // decreases, and 0 if that is not known.
 func slope(call *expr.Call, side int) int {
 	switch name := call.Func.Source; {
-	case side < 0 || !call.Func.Own():
+	case side < 0 || !call.Func.IsBuiltin():
 	case name == "float8pl", name == "dtof":
 		return 1
 	case name == "float8um":

@@ -29,7 +29,7 @@ func (s *Search) statement(q *logical.Query) (*plan.Plan, error) {
 	if len(q.Locks) > 0 { // row locking needs the stored rows, which column segments lack
 		s.Opts.Columnar = nil
 	}
-	root, err := s.query(clause.WithRowGoal(q, logical.Soon{Share: s.Opts.Fraction}))
+	root, err := s.query(clause.WithRowGoal(q, logical.TupleFraction{Share: s.Opts.Fraction}))
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,7 @@ func (s *Search) planSubplans(e expr.Expr) error {
 			reads := s.workTableReads
 			q := s.subqueries.Materialized(sub)
 			if sub.Kind == expr.Exists {
-				q = clause.WithRowGoal(q, logical.Soon{Rows: 1})
+				q = clause.WithRowGoal(q, logical.TupleFraction{Rows: 1})
 			}
 			root, err := s.query(q)
 			if err != nil {

@@ -100,7 +100,7 @@ func (rw *Rewriter) DecorrelateAsOf(q *logical.Query) *AsOf {
 }
 
 func (l *AsOf) add(call *expr.Call, own, outer expr.Expr) {
-	under := call.Under()
+	under := call.InputCollation()
 	l.Compares, l.inner, l.Outer = append(l.Compares, call), append(l.inner, clause.WithCollation(own, under)),
 		append(l.Outer, clause.WithCollation(outer, under))
 }
@@ -122,7 +122,7 @@ func (l *AsOf) matchTime(q *logical.Query, ranges []expr.Expr,
 	for _, c := range ranges {
 		call, op, own, other := matchCorrelation(c, outer)
 		switch {
-		case !expr.Equal(clause.WithCollation(own, call.Under()), q.Targets[order[0].Target].Expr):
+		case !expr.Equal(clause.WithCollation(own, call.InputCollation()), q.Targets[order[0].Target].Expr):
 			return nil, false
 		case (op[0] == '>') != l.After:
 			l.Bounds = append(l.Bounds, c)

@@ -22,7 +22,7 @@ func (rw *Rewriter) PushUnionLimit(q *logical.Query) (_ *logical.Query, merged b
 	if rw.Disabled(optimization.LimitPushdown) {
 		return q, false
 	}
-	likely := logical.Soon{Rows: rw.estimator.RowGoal(q)}
+	likely := logical.TupleFraction{Rows: rw.estimator.RowGoal(q)}
 	if likely.Rows == 0 || !clause.IsUnionAll(q) || q.SetOp.Labels != nil {
 		return q, false
 	}

@@ -61,7 +61,7 @@ func NewExchange(user, verifier string, secret []byte, cert *tls.Certificate) (*
 
 // parse decodes a SCRAM verifier. It returns nil for anything else.
 func parse(verifier string) *scram.StoredCredentials {
-	m := ready.FindStringSubmatch(verifier)
+	m := scramPattern.FindStringSubmatch(verifier)
 	if m == nil {
 		return nil
 	}
@@ -76,8 +76,8 @@ func parse(verifier string) *scram.StoredCredentials {
 	return &scram.StoredCredentials{KeyFactors: scram.KeyFactors{Salt: string(decode(m[2])), Iters: iters}, StoredKey: decode(m[3]), ServerKey: decode(m[4])}
 }
 
-// Fits reports whether a password matches a SCRAM verifier.
-func Fits(verifier, password string) bool {
+// PasswordMatches reports whether a password matches a SCRAM verifier.
+func PasswordMatches(verifier, password string) bool {
 	c := parse(verifier)
 	if c == nil {
 		return false

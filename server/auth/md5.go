@@ -10,11 +10,11 @@ import (
 func md5Text(text string) string { return fmt.Sprintf("md5%x", md5.Sum([]byte(text))) }
 
 // IsMD5 reports whether a verifier is the MD5 hash of a password and a role's name.
-func IsMD5(verifier string) bool { return old.MatchString(verifier) }
+func IsMD5(verifier string) bool { return md5Pattern.MatchString(verifier) }
 
 // HashMD5 returns the MD5 verifier of a password, for password_encryption = md5. A verifier is returned as it is.
 func HashMD5(role, password string) string {
-	if Usable(password) || IsMD5(password) {
+	if IsSCRAM(password) || IsMD5(password) {
 		return password
 	}
 	return md5Text(password + role)

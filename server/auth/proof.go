@@ -30,7 +30,7 @@ func Proves(proof, challenge, role, password string) bool {
 		return false
 	}
 	want := Proof(HashMD5(role, password), challenge) // the password may be given as a verifier
-	if fields := strings.Split(proof, ":"); len(fields) == 3 && !Usable(password) {
+	if fields := strings.Split(proof, ":"); len(fields) == 3 && !IsSCRAM(password) {
 		iterations, _ := strconv.Atoi(fields[0])
 		salt, err := base64.StdEncoding.DecodeString(fields[1])
 		if err != nil || iterations < 1 || iterations > maxProofIterations {

@@ -20,12 +20,12 @@ import (
 // iterations is the default iteration count of PBKDF2, as in PostgreSQL 15.
 const iterations = 4096
 
-// ready matches a SCRAM verifier: iterations, salt, stored key and server key.
-var ready = regexp.MustCompile(`^SCRAM-SHA-256\$(\d+):([A-Za-z0-9+/=]+)\$([A-Za-z0-9+/=]{44}):([A-Za-z0-9+/=]{44})$`)
+// scramPattern matches a SCRAM verifier: iterations, salt, stored key and server key.
+var scramPattern = regexp.MustCompile(`^SCRAM-SHA-256\$(\d+):([A-Za-z0-9+/=]+)\$([A-Za-z0-9+/=]{44}):([A-Za-z0-9+/=]{44})$`)
 
-// old matches an MD5 verifier, the hash of the password and the role's name. PostgreSQL used these before SCRAM, and pg_dumpall
+// md5Pattern matches an MD5 verifier, the hash of the password and the role's name. PostgreSQL used these before SCRAM, and pg_dumpall
 // may still emit them.
-var old = regexp.MustCompile(`^md5[0-9a-f]{32}$`)
+var md5Pattern = regexp.MustCompile(`^md5[0-9a-f]{32}$`)
 
 // Verifier returns what the catalog stores for a role's password (pg_authid.rolpassword), or "" for an empty password. A text
 // that already is a verifier, as psql's \password and pg_dumpall send, is returned unchanged. The salt comes from entropy.
@@ -36,9 +36,9 @@ func Verifier(role, password string, entropy io.Reader) (string, error) {
 // IteratedVerifier is Verifier with an iteration count (scram_iterations).
 func IteratedVerifier(role, password string, iterations int, entropy io.Reader) (string, error) {
 	switch {
-	case password == "" || Fits(password, "") || password == md5Text(role):
+	case password == "" || PasswordMatches(password, "") || password == md5Text(role):
 		return "", nil
-	case ready.MatchString(password) || old.MatchString(password):
+	case scramPattern.MatchString(password) || md5Pattern.MatchString(password):
 		return password, nil
 	}
 	salt := make([]byte, 16)
@@ -53,8 +53,8 @@ func IteratedVerifier(role, password string, iterations int, entropy io.Reader) 
 	return "SCRAM-SHA-256$" + strconv.Itoa(iterations) + ":" + b64(salt) + "$" + b64(c.StoredKey) + ":" + b64(c.ServerKey), nil
 }
 
-// Usable reports whether a verifier is one for SCRAM.
-func Usable(verifier string) bool { return ready.MatchString(verifier) }
+// IsSCRAM reports whether a verifier is one for SCRAM.
+func IsSCRAM(verifier string) bool { return scramPattern.MatchString(verifier) }
 
 // stored derives the SCRAM keys of a password.
 func stored(password string, factors scram.KeyFactors) (scram.StoredCredentials, error) {

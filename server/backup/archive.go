@@ -412,7 +412,7 @@ func (k *Keeper) sign(ctx context.Context, a archive, end kv.Position) error {
 		x.ours = false
 	}
 	if !x.ours {
-		if err := k.goesOn(ctx, a.Line, a.Last, end); err != nil {
+		if err := k.checkNotForked(ctx, a.Line, a.Last, end); err != nil {
 			return err
 		}
 		x.ours = true
@@ -427,9 +427,9 @@ func (k *Keeper) sign(ctx context.Context, a archive, end kv.Position) error {
 // errForked means that the node was started from an older copy of its directory, or has lost commits in another way.
 var errForked = errors.New("the archive has commits that this node has not")
 
-// goesOn returns errForked if the target's line ends at or after the hold's mark, with an entry that differs from the stream's
+// checkNotForked returns errForked if the target's line ends at or after the hold's mark, with an entry that differs from the stream's
 // (K5). A longer line alone is no error, since a crash or a new leader may have moved the hold back.
-func (k *Keeper) goesOn(ctx context.Context, line string, own mark, end kv.Position) error {
+func (k *Keeper) checkNotForked(ctx context.Context, line string, own mark, end kv.Position) error {
 	t, from := k.archival.target, own.End
 	all, err := t.batches(ctx)
 	if err != nil {

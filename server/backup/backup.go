@@ -56,11 +56,11 @@ const (
 	groupsVersion = 2 // of several Raft groups (groups.go)
 )
 
-// restShare is the ratio of sleep time to work time by which a backup is throttled while others commit.
-const restShare = 5
+// throttleRatio is the ratio of sleep time to work time by which a backup is throttled while others commit.
+const throttleRatio = 5
 
-// busyAsked is the interval at which a backup or flush polls for the previous one to finish.
-const busyAsked = 50 * time.Millisecond
+// busyPollInterval is the interval at which a backup or flush polls for the previous one to finish.
+const busyPollInterval = 50 * time.Millisecond
 
 // Manifest describes a backup.
 type Manifest struct {
@@ -140,7 +140,7 @@ func (t *Target) manifest(ctx context.Context, name string) (*Manifest, error) {
 		return nil, err
 	}
 	m := &Manifest{Name: name}
-	if json.Unmarshal(text, m) != nil || slices.ContainsFunc(m.Files, File.strays) || strings.ContainsAny(m.Line, "/.") {
+	if json.Unmarshal(text, m) != nil || slices.ContainsFunc(m.Files, File.escapesDirectory) || strings.ContainsAny(m.Line, "/.") {
 		return nil, t.damaged(name, "is no manifest")
 	}
 	if m.Version != version && m.Version != groupsVersion {
@@ -149,8 +149,8 @@ func (t *Target) manifest(ctx context.Context, name string) (*Manifest, error) {
 	return m, nil
 }
 
-// strays reports whether a file's path or chunk names could escape their directories.
-func (f File) strays() bool {
+// escapesDirectory reports whether a file's path or chunk names could escape their directories.
+func (f File) escapesDirectory() bool {
 	return !filepath.IsLocal(f.Path) || slices.ContainsFunc(f.Chunks, func(c string) bool { return strings.ContainsAny(c, "/.") })
 }
 
@@ -182,7 +182,7 @@ type Keeper struct {
 // lock takes a mutex whose holder may wait long for a target, unless the context ends first.
 func (k *Keeper) lock(ctx context.Context, m *condlock.Mutex) error {
 	for !m.TryLock() {
-		if err := clock.Sleep(ctx, k.Clock, busyAsked); err != nil {
+		if err := clock.Sleep(ctx, k.Clock, busyPollInterval); err != nil {
 			return err
 		}
 	}
@@ -452,6 +452,6 @@ func (c *copying) throttle(ctx context.Context) (rest func() error) {
 		if now, _ := c.DB.Stream().Ends(); now == end {
 			return ctx.Err()
 		}
-		return clock.Sleep(ctx, c.Clock, restShare*c.Clock.Now().Sub(began))
+		return clock.Sleep(ctx, c.Clock, throttleRatio*c.Clock.Now().Sub(began))
 	}
 }

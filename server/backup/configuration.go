@@ -17,8 +17,8 @@ var (
 	namingWord = regexp.MustCompile(`(?:^|[\s,])@([^\s,]+)`)
 )
 
-// beside collects the paths of configuration files within a data directory.
-type beside struct {
+// configFiles collects the paths of configuration files within a data directory.
+type configFiles struct {
 	data           string
 	files, folders []string
 }
@@ -27,7 +27,7 @@ type beside struct {
 // files within the directory that these reference, and dictionaries. folders are the directories that settings include. Nothing
 // is validated, since a mistake in a file must not prevent a backup.
 func configuration(data string) (files, folders []string) {
-	b := beside{}
+	b := configFiles{}
 	b.data, _ = filepath.Abs(data)
 	for _, folder := range []string{".", "conf.d"} {
 		b.folder(folder, ".conf", ".crt", ".key", ".pem")
@@ -37,7 +37,7 @@ func configuration(data string) (files, folders []string) {
 }
 
 // folder adds a folder's files with the given suffixes, or all of them if none is given.
-func (b *beside) folder(path string, endings ...string) {
+func (b *configFiles) folder(path string, endings ...string) {
 	entries, _ := os.ReadDir(filepath.Join(b.data, path))
 	for _, e := range entries {
 		if endings == nil || slices.Contains(endings, filepath.Ext(e.Name())) {
@@ -47,7 +47,7 @@ func (b *beside) folder(path string, endings ...string) {
 }
 
 // place resolves a name against a folder, and returns its path relative to the data directory.
-func (b *beside) place(from, name string) string {
+func (b *configFiles) place(from, name string) string {
 	if !filepath.IsAbs(name) {
 		name = filepath.Join(b.data, from, name)
 	}
@@ -56,7 +56,7 @@ func (b *beside) place(from, name string) string {
 }
 
 // file adds a file and, if follow is set, the files that it references.
-func (b *beside) file(path string, follow bool) {
+func (b *configFiles) file(path string, follow bool) {
 	if !filepath.IsLocal(path) || slices.Contains(b.files, path) {
 		return
 	}
@@ -81,7 +81,7 @@ func (b *beside) file(path string, follow bool) {
 }
 
 // named adds the file or folder that a setting references. from is the folder of the file that has the setting.
-func (b *beside) named(from, setting, name string) {
+func (b *configFiles) named(from, setting, name string) {
 	switch path := b.place(from, name); setting {
 	case "include", "include_if_exists":
 		b.file(path, true)

@@ -99,8 +99,8 @@ func stamp(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.0000
 
 const twoHistories = "Nodes that ran from copies of one data directory have both archived there."
 
-// parting returns the error for two batches of one line that belong to different histories.
-func (t *Target) parting(a, b batch) *pgerr.Error {
+// divergenceError returns the error for two batches of one line that belong to different histories.
+func (t *Target) divergenceError(a, b batch) *pgerr.Error {
 	return pgerr.Newf(pgerr.DataCorrupted, "the archive in %s has two histories: %s and %s do not agree", t.Name, a.name(), b.name()).WithDetail(twoHistories)
 }
 
@@ -121,7 +121,7 @@ func (t *Target) survey(ctx context.Context, all []batch, wrong func(error)) map
 			rest, same := x.past(o.marks[0])
 			if _, differ := common(rest, o.marks[1:]); (differ || !same) && !parted[b.line] {
 				parted[b.line] = true
-				wrong(t.parting(x.batch, b).WithHint("Let only one of them archive, and make a backup."))
+				wrong(t.divergenceError(x.batch, b).WithHint("Let only one of them archive, and make a backup."))
 			}
 		}
 		open = append(open, o)
@@ -221,7 +221,7 @@ func (w *trail) pick(ctx context.Context, next []batch) (b batch, until kv.Posit
 		} else if n, parted := common(own, rest); parted && own[n].End <= until {
 			until, then = own[n].End-1, errEnough
 			if first := min(own[n].Micros, rest[n].Micros); w.moment.Time.IsZero() || !time.UnixMicro(first).After(w.moment.Time) {
-				then = w.target.parting(b, x).WithHint("Restore to a moment before %s, or move the batch of the unwanted history out of the target.", stamp(time.UnixMicro(first)))
+				then = w.target.divergenceError(b, x).WithHint("Restore to a moment before %s, or move the batch of the unwanted history out of the target.", stamp(time.UnixMicro(first)))
 			}
 		}
 	}

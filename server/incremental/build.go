@@ -41,10 +41,10 @@ func membersOf(s catalog.Snapshot, f desc.Feed) []*desc.Relation {
 	if f.Only {
 		return []*desc.Relation{s.Relation(f.Table)}
 	}
-	members := s.Relation(f.Table).Family(s)
+	members := s.Relation(f.Table).InheritanceTree(s)
 	for _, r := range members {
 		if r.Leaving != 0 { // it counts until its DETACH CONCURRENTLY is complete
-			members = append(members, s.Relation(r.Leaving).Family(s)...)
+			members = append(members, s.Relation(r.Leaving).InheritanceTree(s)...)
 		}
 	}
 	return members
@@ -83,7 +83,7 @@ func (m Maintainer) excludeWriters(view types.OID) (*desc.Dataflow, error) {
 		if err != nil {
 			return nil, err
 		} else if s.Relation(view) == nil {
-			return nil, catalog.Overtaken()
+			return nil, catalog.ConcurrentUpdateError()
 		}
 		d, err := m.describe(s, s.Relation(view))
 		if err != nil {

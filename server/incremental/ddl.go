@@ -82,7 +82,7 @@ func (m Maintainer) followMembers(before, after catalog.Snapshot, state *desc.Re
 			continue
 		}
 		if moved[id.OID] = true; old != nil && now != nil && !slices.Equal(old.Parents, now.Parents) {
-			for _, r := range old.Family(before) {
+			for _, r := range old.InheritanceTree(before) {
 				moved[r.OID] = true
 			}
 		}

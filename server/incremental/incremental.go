@@ -85,7 +85,7 @@ func New(env *Env) Maintainer { return Maintainer{env: env} }
 // bind binds a view's query for its owner, who must be the current role.
 func (m Maintainer) bind(snapshot catalog.Snapshot, view *desc.Relation) (*bind.Binder, *logical.Query, error) {
 	b := m.env.Binder("", snapshot)
-	b.Unsecured, b.Unforced = false, false
+	b.RowSecurityOff, b.Unforced = false, false
 	query, err := b.MaintainedQuery(view)
 	if err == nil {
 		err = introspect.New(m.env.Env).CheckPrivileges(snapshot, query.Needs)

@@ -146,7 +146,7 @@ func (m Maintainer) tryQuery(s catalog.Snapshot, view *desc.Relation, d *desc.Da
 	if latest, err := m.env.Catalog(); err != nil {
 		return err
 	} else if latest.Version() != s.Version() {
-		return catalog.Overtaken()
+		return catalog.ConcurrentUpdateError()
 	}
 	return m.env.ViewOwner(s, view.Owner)(true, func(*op.Env) error {
 		_, query, err := m.bind(s, view)

@@ -101,7 +101,7 @@ func (m Maintainer) Materialize(view *desc.Relation, window *bind.TimeWindow, q 
 			defer reset()
 		}
 		run, err := session.PrepareAdjusted(q, func(b *bind.Binder) {
-			b.Unsecured, b.Unforced = false, false
+			b.RowSecurityOff, b.Unforced = false, false
 			if b.Fills, b.Window, b.StoredBuckets = view.OID, window, true; window != nil {
 				// One that follows commits is told only of changes to stored buckets.
 				b.Expands, b.StoredBuckets = view.OID, view.FollowsCommits()

@@ -174,7 +174,7 @@ func (a *importArgs) array(name string, t *types.Type) (form []byte, n int) {
 	if list == nil {
 		return nil, 0
 	}
-	values := vector.New(t.Undomained(), list.N)
+	values := vector.New(t.BaseType(), list.N)
 	for k := range list.N {
 		if err := format.ParseText(f, values.Type, -1, list.Elems.String(k), values, k); err != nil {
 			a.skip(pgerr.Of(err))

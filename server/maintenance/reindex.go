@@ -206,7 +206,7 @@ func (r reindexRun) table(ctx context.Context, x *ddl.Executor, on, index types.
 				continue
 			}
 			c := x.Writer.Snapshot().Relation(oid)
-			if rel.Excluding(oid) != nil {
+			if rel.ExclusionConstraint(oid) != nil {
 				if index != 0 {
 					return pgerr.New(pgerr.FeatureNotSupported, "concurrent index creation for exclusion constraints is not supported")
 				}

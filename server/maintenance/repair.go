@@ -90,7 +90,7 @@ func (m Runner) ReplaceIndex(ctx context.Context, index *desc.Relation, rebuild 
 			if rebuild = rebuild && r != nil && r.Storage == index.Storage; r == nil || r.Storage != index.Storage {
 				return nil
 			}
-			r, excludes = r.Clone(), x.Writer.Snapshot().Relation(r.Index.Table).Excluding(r.OID) != nil
+			r, excludes = r.Clone(), x.Writer.Snapshot().Relation(r.Index.Table).ExclusionConstraint(r.OID) != nil
 			r.Index.Unused = true
 			return x.Writer.Put(ctx, r)
 		})

@@ -186,7 +186,7 @@ func (m Runner) lockForWrite(s ext.Session, oid types.OID, write func(catalog.Sn
 		} else if c.Relation(oid) == nil {
 			return w, ErrGone
 		} else if w = write(c, c.Relation(oid)); w.target.OID == locked {
-			if slices.ContainsFunc(w.target.Family(c), func(r *desc.Relation) bool { return firesInReplica(c, r) }) {
+			if slices.ContainsFunc(w.target.InheritanceTree(c), func(r *desc.Relation) bool { return firesInReplica(c, r) }) {
 				return w, ErrWouldFire
 			}
 			return w, nil
@@ -218,7 +218,7 @@ func (m Runner) validateKeys(ctx context.Context, w rowWrite) error {
 		return err
 	}
 	c, x := writer.Snapshot(), m.env.DDL(ctx, writer).Checker()
-	tables := w.target.Family(c)
+	tables := w.target.InheritanceTree(c)
 	for r := w.target; r.Bound != nil; tables = append(tables, r) {
 		r = c.Relation(r.Parents[0])
 	}

@@ -80,7 +80,7 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 			columns = append(columns, number)
 		}
 		if list = append(list, rel); (rel.Partition != nil || compat.VacuumInheritance.In(snapshot.Level())) && v.Relation.Inh {
-			list = append(list, rel.Family(snapshot)[1:]...)
+			list = append(list, rel.InheritanceTree(snapshot)[1:]...)
 		} else if rel.Partition != nil && n.IsVacuumcmd {
 			m.env.Warn("VACUUM ONLY of partitioned table \"%s\" has no effect", rel.Name)
 		}
@@ -156,7 +156,7 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 		}
 		if analyze {
 			if len(rel.Children) > 0 { // whose rows its statistics include
-				for _, r := range rel.Family(snapshot)[1:] {
+				for _, r := range rel.InheritanceTree(snapshot)[1:] {
 					if err := m.env.Txn.LockRelation(ctx, m.env.LockID(r), kv.AccessShare, kv.Wait{Timeout: m.env.LockTimeout()}); err != nil {
 						return "", err
 					}

@@ -39,7 +39,7 @@ func (s *service) openBackups(ctx context.Context, o config.Options) error {
 		return err
 	}
 	keeper := &backup.Keeper{DB: s.db, Data: o.Data, Scratch: scratch, Clock: s.clock, Entropy: rand.Reader,
-		Identity: s.writerIdentity, Leading: s.engine.Sure, Refused: s.targetRefused,
+		Identity: s.writerIdentity, Leading: s.engine.VerifyLeadership, Refused: s.targetRefused,
 		Damaged: s.RecordDamage, Aside: s.engine.Aside, Keys: s.directory.Keys()}
 	keeper.Attach(s.routed)
 	s.engine.Backups = &admin.Backups{Keeper: keeper, RestoreNode: s.restoreNode}

@@ -16,7 +16,7 @@ import (
 
 // balance opens a read-only session on a less loaded node, or returns nil if it is to run here. Sessions without a bound on
 // staleness stay: they must work without other nodes, and monitors use them to look at this one.
-func (c *caller) balance(user, database string, options map[string]string) *pgwire.Far {
+func (c *caller) balance(user, database string, options map[string]string) *pgwire.RemoteSession {
 	m := c.Member()
 	settings, err := c.service.engine.Forecast().StartupSettings(user, database, options)
 	if err != nil || !setting.BalanceReads.In(settings) || setting.MaxStaleness.In(settings) < 0 || c.via != viaListener {
@@ -42,11 +42,11 @@ func (c *caller) balance(user, database string, options map[string]string) *pgwi
 	return far
 }
 
-func (c *caller) openBalanced(id uint64, user, database string, options map[string]string) (*pgwire.Far, error) {
+func (c *caller) openBalanced(id uint64, user, database string, options map[string]string) (*pgwire.RemoteSession, error) {
 	who := c.introduction()
 	who.Balanced = true
-	dial := func(ctx context.Context) (*member.Carrier, error) {
-		carrier, err := c.Member().CarryTo(ctx, id)
+	dial := func(ctx context.Context) (*member.ProxyLink, error) {
+		carrier, err := c.Member().DialSession(ctx, id)
 		if err != nil {
 			return nil, err
 		}
@@ -63,7 +63,7 @@ func (c *caller) openBalanced(id uint64, user, database string, options map[stri
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { carrier.Close() })
-	far, err := pgwire.Greet(carrier, user, database, options)
+	far, err := pgwire.OpenRemote(carrier, user, database, options)
 	if !stop() {
 		err = ctx.Err()
 	}
@@ -87,7 +87,7 @@ func (c *caller) arriveBalanced(who pgwire.Client) error {
 	switch c.service = c.Node.service.Load(); {
 	case c.service == nil || !m.TakesReaders():
 	case m.State() == member.Leading:
-		ready = c.service.engine.Sure(ctx) == nil
+		ready = c.service.engine.VerifyLeadership(ctx) == nil
 	default:
 		ready = !mapsGroups && c.freshLocally(who) || m.Fresh(ctx, 0) == nil
 	}

@@ -84,7 +84,7 @@ func (c *caller) arrive(who pgwire.Client) error {
 		}
 		e := c.service.engine
 		if m.State() == member.Leading {
-			return e.Sure(ctx) == nil, nil
+			return e.VerifyLeadership(ctx) == nil, nil
 		}
 		soon, cancel := context.WithTimeout(ctx, 10*lookEvery)
 		defer cancel()
@@ -117,8 +117,8 @@ func (c *caller) introduction() introduction {
 		Role: c.role, SystemUser: c.systemUser}
 }
 
-// Carry opens a session on the leader, unless it is to run here (pgwire.Backend).
-func (c *caller) Carry(user, database string, options map[string]string) (far *pgwire.Far, err error) {
+// OpenProxied opens a session on the leader, unless it is to run here (pgwire.Backend).
+func (c *caller) OpenProxied(user, database string, options map[string]string) (far *pgwire.RemoteSession, err error) {
 	m := c.Member()
 	if c.statusOnly {
 		shared, err := c.service.engine.Catalog.Latest(0)
@@ -143,7 +143,7 @@ func (c *caller) Carry(user, database string, options map[string]string) (far *p
 			return false, err
 		}
 		defer context.AfterFunc(ctx, func() { carrier.Close() })()
-		if far, err = pgwire.Greet(carrier, user, database, options); err != nil {
+		if far, err = pgwire.OpenRemote(carrier, user, database, options); err != nil {
 			carrier.Close()
 			var refusal *pgerr.Error
 			return errors.As(err, &refusal) && refusal.Code != pgerr.CannotConnectNow, err
@@ -179,12 +179,12 @@ func (c *caller) sameRole(s *session.Session, name string) error {
 	return nil
 }
 
-func (c *caller) dialLeader(ctx context.Context) (*member.Carrier, error) {
+func (c *caller) dialLeader(ctx context.Context) (*member.ProxyLink, error) {
 	return c.dialLeaderAs(ctx, c.introduction())
 }
 
-func (c *caller) dialLeaderAs(ctx context.Context, who introduction) (*member.Carrier, error) {
-	carrier, err := c.Member().Carry(ctx)
+func (c *caller) dialLeaderAs(ctx context.Context, who introduction) (*member.ProxyLink, error) {
+	carrier, err := c.Member().DialLeaderSession(ctx)
 	if carrier == nil {
 		return nil, err
 	}
@@ -196,14 +196,14 @@ func (c *caller) dialLeaderAs(ctx context.Context, who introduction) (*member.Ca
 }
 
 // cancelFar passes a cancel request on. If it cannot, it ends the connection, since only the other node knows the statement's outcome.
-func (c *caller) cancelFar(far *pgwire.Far, dial func(context.Context) (*member.Carrier, error)) {
+func (c *caller) cancelFar(far *pgwire.RemoteSession, dial func(context.Context) (*member.ProxyLink, error)) {
 	ctx, cancel := c.Member().UntilIsolated(c.living)
 	defer cancel()
 	carrier, _ := dial(ctx)
 	if carrier != nil {
 		defer carrier.Close()
 		defer context.AfterFunc(ctx, func() { carrier.Close() })()
-		pgwire.CancelFar(carrier, far.PID, far.Secret)
+		pgwire.CancelRemote(carrier, far.PID, far.Secret)
 	}
 	if carrier == nil || ctx.Err() != nil {
 		far.Abandon()

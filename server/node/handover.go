@@ -18,7 +18,7 @@ type handover struct {
 }
 
 // Move implements pgwire.Mover. The client's cancel key stays valid.
-func (c *caller) Move(user, database string, options map[string]string, state []byte, sent pgwire.Sent) (far *pgwire.Far, err error) {
+func (c *caller) Move(user, database string, options map[string]string, state []byte, sent pgwire.Sent) (far *pgwire.RemoteSession, err error) {
 	who := c.introduction()
 	who.Handover = &handover{PID: c.client.PID, Sent: sent, Size: int64(len(state))}
 	ctx, cancel := context.WithTimeout(c.living, c.Member().Patience())
@@ -29,7 +29,7 @@ func (c *caller) Move(user, database string, options map[string]string, state []
 	}
 	defer context.AfterFunc(ctx, func() { carrier.Close() })()
 	if _, err = carrier.Write(state); err == nil {
-		far, err = pgwire.Greet(carrier, user, database, options)
+		far, err = pgwire.OpenRemote(carrier, user, database, options)
 	}
 	if err != nil {
 		carrier.Close()

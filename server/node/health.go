@@ -48,7 +48,7 @@ func (n *Node) health(lag string) health {
 			return h
 		}
 	} else if m == nil || m.State() == member.Leading {
-		h.Role, err = "primary", s.engine.Sure(ctx)
+		h.Role, err = "primary", s.engine.VerifyLeadership(ctx)
 	} else if h.Role, h.Quorum = "replica", m.Votes(); bounded {
 		had, _ := s.engine.DB.Stream().Ends()
 		err = m.Fresh(ctx, 0)

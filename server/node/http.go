@@ -71,10 +71,10 @@ func (n *Node) awaitLeader(ctx context.Context) (leads bool, err error) {
 
 // dialLeaderHTTP implements web.Options.DialLeader. It waits through an election.
 func (n *Node) dialLeaderHTTP(context.Context) (net.Conn, error) {
-	var carrier *member.Carrier
+	var carrier *member.ProxyLink
 	m := n.Member()
 	_ = n.patiently(m, func(ctx context.Context) (bool, error) { // every failure means that no leader can be reached
-		carrier, _ = m.Carry(ctx)
+		carrier, _ = m.DialLeaderSession(ctx)
 		return carrier != nil || m.State() == member.Leading, nil
 	})
 	if carrier == nil {

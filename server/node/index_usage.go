@@ -22,7 +22,7 @@ func (s *service) ownIndexUsage(database types.OID) (engine.IndexUsage, error) {
 	if err != nil {
 		return usage, err
 	}
-	for o := range snapshot.Own() {
+	for o := range snapshot.LocalObjects() {
 		if r, ok := o.(*desc.Relation); ok && r.Index != nil {
 			if scans := stats.Tally.Relation(tally.ID{Database: database, Relation: r.OID}).Scans; scans > 0 {
 				usage.Scans[r.OID] = scans

@@ -26,7 +26,7 @@ import (
 type manners struct {
 	connections, disconnections bool // are logged
 	hostnames                   bool // of clients are looked up
-	terms                       pgwire.Terms
+	terms                       pgwire.ConnSettings
 	plain                       bool // no TLS
 }
 
@@ -161,8 +161,8 @@ func (l *logged) say(e *pgerr.Error, statement string) {
 	l.node.journal.Write(line)
 }
 
-// Told logs an error or notice that the client is told.
-func (l *logged) Told(e *pgerr.Error) {
+// OnErrorSent logs an error or notice that the client is told.
+func (l *logged) OnErrorSent(e *pgerr.Error) {
 	want := l.Logging()
 	severity := message.Severity(e.Severity)
 	if severity < want.Messages {

@@ -27,7 +27,7 @@ func (s *service) setPassword(ctx context.Context, replace bool) error {
 	defer own.Close()
 	return alterSuperuser(ctx, s.engine.Catalog, own, func(r *desc.Role) (changed bool, err error) {
 		before := *r
-		if password != "" && (r.Password == "" || replace && !auth.Fits(r.Password, password)) {
+		if password != "" && (r.Password == "" || replace && !auth.PasswordMatches(r.Password, password)) {
 			r.Password, err = auth.Verifier(r.Name, password, rand.Reader)
 		}
 		r.PasswordsRequired = r.PasswordsRequired || r.Password != ""

@@ -92,7 +92,7 @@ type shardHost struct{ s *service }
 
 var _ shard.DatabaseHost = shardHost{}
 
-func (h shardHost) Sure(ctx context.Context) error { return h.s.engine.Sure(ctx) }
+func (h shardHost) Sure(ctx context.Context) error { return h.s.engine.VerifyLeadership(ctx) }
 func (h shardHost) Watcher() kv.Watcher            { return h.s.engine.NewWatcher() }
 func (shardHost) IsCatalog(id kv.StorageID) bool   { return id == store.Storage }
 
@@ -112,7 +112,7 @@ func (shardHost) DescribesRow(text []byte) bool {
 
 // lead lets the sessions of this node and of the others write.
 func (s *service) lead(sure func(context.Context) error) error {
-	s.engine.Confirm(sure)
+	s.engine.SetLeadershipCheck(sure)
 	if err := s.routed.Lead(); err != nil {
 		return err
 	}

@@ -14,10 +14,10 @@ import (
 var versionsOfTLS = map[string]uint16{"TLSv1": tls.VersionTLS10, "TLSv1.1": tls.VersionTLS11, "TLSv1.2": tls.VersionTLS12, "TLSv1.3": tls.VersionTLS13}
 
 // Terms are what the settings say of connections (pgwire.Backend).
-func (n *Node) Terms() pgwire.Terms { return n.manners.Load().terms }
+func (n *Node) Terms() pgwire.ConnSettings { return n.manners.Load().terms }
 
-func termsNow(now setting.Source) pgwire.Terms {
-	return pgwire.Terms{Startup: time.Duration(setting.AuthenticationTimeout.In(now)) * time.Second, BusyPoll: setting.BusyPoll.In(now),
+func termsNow(now setting.Source) pgwire.ConnSettings {
+	return pgwire.ConnSettings{Startup: time.Duration(setting.AuthenticationTimeout.In(now)) * time.Second, BusyPoll: setting.BusyPoll.In(now),
 		Oldest: versionsOfTLS[setting.SSLMinProtocolVersion.In(now)], Newest: versionsOfTLS[setting.SSLMaxProtocolVersion.In(now)]}
 }
 

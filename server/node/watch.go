@@ -126,7 +126,7 @@ func (c *caller) Open(user, database string, options map[string]string) (pgwire.
 		}
 	}
 	l := &logged{tracked: *s, client: c.client}
-	s.OnNotice(l.Told)
+	s.OnNotice(l.OnErrorSent)
 	return l, nil
 }
 

@@ -40,15 +40,15 @@ type Session interface {
 	IdleTimeout() int64
 	// Listens reports whether notifications may arrive while the client is idle. TakeNotifications returns those to send now.
 	Listens() bool
-	Heard() []client.Notification
-	// Silent sets whether the connection is waiting for the client, in which case a notification wakes it. It reports whether
+	TakeNotifications() []client.Notification
+	// SetIdle sets whether the connection is waiting for the client, in which case a notification wakes it. It reports whether
 	// any are pending or have woken it.
-	Silent(now bool) bool
+	SetIdle(now bool) bool
 	// OnTerminate sets the callback that interrupts the wait for the client. Ended then returns the reason.
 	OnTerminate(wake func())
 	Ended() error
-	// Told is called for each error that is sent to the client.
-	Told(*pgerr.Error)
+	// OnErrorSent is called for each error that is sent to the client.
+	OnErrorSent(*pgerr.Error)
 	Format() *format.Context
 	Encoding() *charset.Set
 	Simple(ctx context.Context, sql string) error
@@ -82,7 +82,7 @@ type Backend interface {
 	// Refused is called with the reason why a client gets no session.
 	Refused(user, database string, e *pgerr.Error)
 	// Terms returns the settings that apply to all connections.
-	Terms() Terms
+	Terms() ConnSettings
 	// Certificate returns the server's TLS certificate, or nil.
 	Certificate() *tls.Certificate
 	// RequestCertificate adds the verification of clients' certificates to the configuration of a handshake.
@@ -91,8 +91,8 @@ type Backend interface {
 	Authenticate(c Client) error
 	// Secret returns the cancel key of a session.
 	Secret(pid int32) uint32
-	// Carry opens the session of an authenticated client on another node. It returns nil if Open should open it on this one.
-	Carry(user, database string, options map[string]string) (*Far, error)
+	// OpenProxied opens the session of an authenticated client on another node. It returns nil if Open should open it on this one.
+	OpenProxied(user, database string, options map[string]string) (*RemoteSession, error)
 	// Other takes over a connection whose startup packet has only a code. It reports whether it knows the code.
 	Other(c net.Conn, code uint32) bool
 	// HTTP serves a connection that begins with an HTTP request.
@@ -108,8 +108,8 @@ type Client struct {
 	Dialog         Dialog
 }
 
-// Terms has the node's settings for connections.
-type Terms struct {
+// ConnSettings has the node's settings for connections.
+type ConnSettings struct {
 	Startup        time.Duration // time limit until the session is open
 	BusyPoll       bool          // poll briefly for the next message of a fast client
 	Oldest, Newest uint16        // TLS versions; 0 selects the library's default
@@ -121,8 +121,8 @@ const (
 	maxMessage = 1 << 30
 	readBuffer = 4 << 10 // of each connection; larger messages bypass it
 	flushAt    = 64 << 10
-	// lastWords is the time that a client has to receive the final messages after its session was terminated.
-	lastWords = 500 * time.Millisecond
+	// finalWriteTimeout is the time that a client has to receive the final messages after its session was terminated.
+	finalWriteTimeout = 500 * time.Millisecond
 )
 
 var errMalformed = pgerr.New(pgerr.ProtocolViolation, "insufficient data left in message")
@@ -166,7 +166,7 @@ type Conn struct {
 	serving bool // the session has been set up
 	answer  answer
 	resumed Sent // by the previous node, for the first message
-	moved   *Far
+	moved   *RemoteSession
 }
 
 // initSession fires the login triggers, if the session supports them, and repeats the statements that another node has run.
@@ -214,7 +214,7 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 	}
 	conn.session.OnTerminate(func() {
 		c.SetReadDeadline(time.Unix(1, 0))
-		c.SetWriteDeadline(time.Now().Add(lastWords)) // the client may not be reading
+		c.SetWriteDeadline(time.Now().Add(finalWriteTimeout)) // the client may not be reading
 	})
 	if !conn.greeted {
 		conn.ready()
@@ -297,7 +297,7 @@ func (c *Conn) next() (byte, []byte, error) {
 // listen waits for the client's next message, and sends notifications meanwhile. idle is the read deadline.
 func (c *Conn) listen(idle time.Time) error {
 	for {
-		if c.session.Silent(true) {
+		if c.session.SetIdle(true) {
 			c.notify()
 			c.flush()
 			if c.err != nil {
@@ -306,7 +306,7 @@ func (c *Conn) listen(idle time.Time) error {
 			continue
 		}
 		err := c.awaitInput()
-		woken := c.session.Silent(false)
+		woken := c.session.SetIdle(false)
 		if woken { // the wakeup has set both deadlines, as for a termination
 			c.net.SetReadDeadline(idle)
 			c.net.SetWriteDeadline(time.Time{})
@@ -322,7 +322,7 @@ func (c *Conn) listen(idle time.Time) error {
 
 // notify sends the notifications that have come.
 func (c *Conn) notify() {
-	for _, n := range c.session.Heard() {
+	for _, n := range c.session.TakeNotifications() {
 		text, err := c.session.Encoding().Encode([]byte(n.Channel + "\x00" + n.Payload))
 		if err != nil {
 			c.fail(err)

@@ -26,28 +26,30 @@ type doomed struct {
 	ended    error
 }
 
-func (*doomed) Watch(func() bool)                                        {}
-func (*doomed) Received()                                                {}
-func (*doomed) Terms() Terms                                             { return Terms{Startup: time.Minute} }
-func (*doomed) Certificate() *tls.Certificate                            { return nil }
-func (*doomed) RequestCertificate(*tls.Config)                           {}
-func (*doomed) Authenticate(Client) error                                { return nil }
-func (*doomed) Carry(string, string, map[string]string) (*Far, error)    { return nil, nil }
+func (*doomed) Watch(func() bool)              {}
+func (*doomed) Received()                      {}
+func (*doomed) Terms() ConnSettings            { return ConnSettings{Startup: time.Minute} }
+func (*doomed) Certificate() *tls.Certificate  { return nil }
+func (*doomed) RequestCertificate(*tls.Config) {}
+func (*doomed) Authenticate(Client) error      { return nil }
+func (*doomed) OpenProxied(string, string, map[string]string) (*RemoteSession, error) {
+	return nil, nil
+}
 func (*doomed) Secret(int32) uint32                                      { return 0 }
 func (d *doomed) Open(_, _ string, _ map[string]string) (Session, error) { return d, nil }
 
-func (*doomed) Attach(client.Results)        {}
-func (*doomed) PID() int32                   { return 1 }
-func (*doomed) Parameters() [][2]string      { return nil }
-func (*doomed) Status() byte                 { return 'I' }
-func (*doomed) IdleTimeout() int64           { return 0 }
-func (*doomed) Listens() bool                { return false }
-func (*doomed) Heard() []client.Notification { return nil }
-func (*doomed) Told(*pgerr.Error)            {}
-func (*doomed) Encoding() *charset.Set       { return charset.Find("UTF8") }
-func (*doomed) Close()                       {}
-func (d *doomed) OnTerminate(wake func())    { d.wake = wake }
-func (d *doomed) Ended() error               { return d.ended }
+func (*doomed) Attach(client.Results)                    {}
+func (*doomed) PID() int32                               { return 1 }
+func (*doomed) Parameters() [][2]string                  { return nil }
+func (*doomed) Status() byte                             { return 'I' }
+func (*doomed) IdleTimeout() int64                       { return 0 }
+func (*doomed) Listens() bool                            { return false }
+func (*doomed) TakeNotifications() []client.Notification { return nil }
+func (*doomed) OnErrorSent(*pgerr.Error)                 {}
+func (*doomed) Encoding() *charset.Set                   { return charset.Find("UTF8") }
+func (*doomed) Close()                                   {}
+func (d *doomed) OnTerminate(wake func())                { d.wake = wake }
+func (d *doomed) Ended() error                           { return d.ended }
 
 func (d *doomed) Simple(context.Context, string) error {
 	d.ended = terminated()
@@ -63,10 +65,10 @@ func TestLastWords(t *testing.T) {
 	testsize.Slow(t)
 	for name, d := range map[string]*doomed{
 		"at once":            {answer: terminated()},
-		"late":               {answer: terminated(), stopping: lastWords + 50*time.Millisecond},
+		"late":               {answer: terminated(), stopping: finalWriteTimeout + 50*time.Millisecond},
 		"well":               {},
 		"with another error": {answer: pgerr.New(pgerr.QueryCanceled, "COPY from stdin failed")},
-		"late with another":  {answer: pgerr.New(pgerr.QueryCanceled, "COPY from stdin failed"), stopping: lastWords + 50*time.Millisecond},
+		"late with another":  {answer: pgerr.New(pgerr.QueryCanceled, "COPY from stdin failed"), stopping: finalWriteTimeout + 50*time.Millisecond},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

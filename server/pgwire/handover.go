@@ -12,7 +12,7 @@ import (
 // Mover is a Backend whose sessions can move.
 type Mover interface {
 	// Move opens a session on the leader from the state of the connection's own.
-	Move(user, database string, options map[string]string, state []byte, sent Sent) (*Far, error)
+	Move(user, database string, options map[string]string, state []byte, sent Sent) (*RemoteSession, error)
 	// Resumed returns the Sent that was passed to Move if the session came from another node, and otherwise nil.
 	Resumed() *Sent
 }
@@ -69,5 +69,5 @@ func (c *Conn) proxyMoved(kind byte, body []byte) {
 	again.flush() // carry notices a broken link
 	far.greeting, c.waits = nil, nil
 	_ = c.net.SetDeadline(time.Time{})
-	c.carry(far)
+	c.proxy(far)
 }

@@ -23,7 +23,7 @@ const maxSetupRequests = 16
 
 // probes forwards the client's requests until one decides where the session runs, and reports whether that is this node.
 // The deciding request stays unread. answers counts what the leader sends back.
-func (c *Conn) probes(far *Far, answers *messages) bool {
+func (c *Conn) probes(far *RemoteSession, answers *messages) bool {
 	var setup []string
 	for sent := range int32(maxSetupRequests) {
 		route, statements, size := c.peekRequest(far)
@@ -46,7 +46,7 @@ func (c *Conn) probes(far *Far, answers *messages) bool {
 
 // peekRequest examines a simple query, or extended-protocol messages up to Sync. If the route is Undecided it returns the
 // statements that the request executes and its size. A request that does not fit the read buffer goes to the leader.
-func (c *Conn) peekRequest(far *Far) (route Route, statements []string, size int) {
+func (c *Conn) peekRequest(far *RemoteSession) (route Route, statements []string, size int) {
 	executed := 0
 	for {
 		data, err := c.in.Peek(size + 5)

@@ -158,14 +158,14 @@ func (c *Conn) tell(name, value string) {
 func (c *Conn) fail(err error) {
 	e := pgerr.Of(err)
 	if c.session != nil {
-		c.session.Told(e)
+		c.session.OnErrorSent(e)
 	} else {
 		c.backend.Refused(c.user, c.database, e)
 	}
 	if e.Severity == "FATAL" && c.session != nil {
 		c.dismissed = true
 		if c.session.Ended() != nil { // restart the deadline, since the statement may have been slow to stop
-			c.net.SetWriteDeadline(time.Now().Add(lastWords))
+			c.net.SetWriteDeadline(time.Now().Add(finalWriteTimeout))
 		}
 	}
 	c.report('E', e)

@@ -132,10 +132,10 @@ func (c *Conn) open(code uint32, body []byte) error {
 	if err := c.backend.Authenticate(Client{c.net, user, database, options, c.tls, Dialog{c}}); err != nil {
 		return err
 	}
-	far, err := c.backend.Carry(user, database, options)
+	far, err := c.backend.OpenProxied(user, database, options)
 	if c.greeted = far != nil; c.greeted {
 		c.net.SetReadDeadline(time.Time{})
-		if !c.carry(far) {
+		if !c.proxy(far) {
 			return errDone
 		}
 	}

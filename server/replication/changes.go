@@ -81,7 +81,7 @@ func (o tableOutput) Commit(t *decode.Transaction) error {
 func (o tableOutput) partitions(c catalog.Snapshot) map[types.OID]*desc.Relation {
 	leaves := map[types.OID]*desc.Relation{}
 	if table := c.Relation(o.Table); table != nil && table.Partition != nil {
-		for _, r := range table.Family(c) {
+		for _, r := range table.InheritanceTree(c) {
 			if r.Partition == nil {
 				leaves[r.OID] = r
 			}

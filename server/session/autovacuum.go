@@ -45,7 +45,7 @@ func (s *Session) runUpkeep(ctx context.Context, query string, run func(context.
 	defer s.Status()
 	i := s.statementContext(ctx)
 	if y, ok := s.env.Locker.(kv.Yielder); ok && s.kind == login.AutovacuumWorker {
-		defer s.giveWay(y, i)()
+		defer s.cancelWhenBlocking(y, i)()
 	}
 	panicked := true
 	err := pgerr.Guard(func() error {
@@ -62,8 +62,8 @@ func (s *Session) runUpkeep(ctx context.Context, query string, run func(context.
 // giveWayPoll is the interval, in ms, at which an autovacuum worker checks whether it blocks a user.
 const giveWayPoll = 100
 
-// giveWay cancels a statement as soon as it blocks a user. The returned function stops the watch.
-func (s *Session) giveWay(y kv.Yielder, statement *interrupt.Context) (stop func()) {
+// cancelWhenBlocking cancels a statement as soon as it blocks a user. The returned function stops the watch.
+func (s *Session) cancelWhenBlocking(y kv.Yielder, statement *interrupt.Context) (stop func()) {
 	var mu sync.Mutex
 	var stopTimer func() bool // nil after stop
 	var poll func()

@@ -76,7 +76,7 @@ func (e *Engine) Resume(ctx context.Context, pid int32, user, database string, o
 
 func (s *Session) importState(m *handover.Session) error {
 	s.Attach(&client.Local{})
-	s.heard.Take() // the client has had the notices of the session's start
+	s.notices.Take() // the client has had the notices of the session's start
 	for _, name := range m.Libraries {
 		s.addLibrary(name)
 	}
@@ -132,7 +132,7 @@ func (s *Session) importStatement(snapshot catalog.Snapshot, name string, m hand
 	if err != nil {
 		return err
 	}
-	p := &Prepared{sql: m.SQL, ownText: m.OwnText, fromSQL: m.FromSQL, made: m.Made, Params: params, Columns: m.Columns, statement: m.Find(name, list), told: true,
+	p := &Prepared{sql: m.SQL, ownText: m.OwnText, fromSQL: m.FromSQL, made: m.Made, Params: params, Columns: m.Columns, statement: m.Find(name, list), described: true,
 		runs: m.Runs, reruns: m.Reruns}
 	if p.reading, err = m.Reading.Import(&s.envs.rebind, snapshot); err != nil {
 		return err

@@ -76,7 +76,7 @@ func (x extSession) Files(ctx context.Context) (ingest.Store, error) {
 
 // startQuery binds, locks and plans a query, and returns it with the environment of its functions. bind may be called repeatedly.
 func (s *Session) startQuery(ctx context.Context, sql string, bind func(catalog.Snapshot) (*logical.Query, error)) (_ copydata.Query, _ *function.Env, done func(), _ error) {
-	x, err := untilStill(func() (*execution, error) {
+	x, err := retryUntilStable(func() (*execution, error) {
 		var query *logical.Query
 		snapshot, err := s.locked(ctx, func(c catalog.Snapshot) (_ []logical.Use, err error) {
 			if query, err = bind(c); err != nil {

@@ -28,8 +28,8 @@ type filling struct {
 	listed catalog.Snapshot
 }
 
-// plainly is the default filling.
-var plainly = filling{run: drain}
+// defaultFilling is the default filling.
+var defaultFilling = filling{run: drain}
 
 // createAs runs CREATE TABLE AS: it makes the table, then inserts the query's rows.
 func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsStmt, how filling) (string, error) {

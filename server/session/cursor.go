@@ -184,8 +184,8 @@ func (s *Session) holdCursors(ctx context.Context) error {
 	return nil
 }
 
-// unhold closes the cursors that were materialized for a commit that failed. A loop's cursor is left for the loop to close.
-func (s *Session) unhold() {
+// closeHeldCursors closes the cursors that were materialized for a commit that failed. A loop's cursor is left for the loop to close.
+func (s *Session) closeHeldCursors() {
 	for _, name := range s.held {
 		if q := s.portals[name]; q != nil && q.closable(name) == nil {
 			s.closePortal(name)

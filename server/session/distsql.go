@@ -41,7 +41,7 @@ func (s *Session) distributes(command logical.Command) bool {
 
 // overlooked reports whether a cached plan is expensive and was never considered for distribution.
 func (s *Session) overlooked(k *cachedPlan) bool {
-	return !k.alone && s.distributes(k.plan.Command) &&
+	return !k.localOnly && s.distributes(k.plan.Command) &&
 		(k.plan.Cost() >= distsql.MinCost || s.hasPlacedStorages() && k.plan.Cost() >= distsql.MinShardCost || setting.Distribute.In(s) == "always")
 }
 
@@ -85,7 +85,7 @@ func (w fragmentSession) UseCatalog(snapshot catalog.Snapshot, hidden func(*desc
 
 func (w fragmentSession) PinnedCatalog() catalog.Snapshot { return w.s.standby.Catalog }
 
-func (w fragmentSession) HasOldSnapshot() bool { return w.s.behind(w.PinnedCatalog()) != 0 }
+func (w fragmentSession) HasOldSnapshot() bool { return w.s.outdatedSnapshot(w.PinnedCatalog()) != 0 }
 
 func (w fragmentSession) Execute(ctx context.Context, cached *plan.Plan, q *logical.Query, params []*vector.Vector, wrap wrapping,
 	out func(*vector.Batch) error) (_ *plan.Plan, err error) {
@@ -129,9 +129,9 @@ func (x *execution) retryLocally(failure error) bool {
 	if x.fallback = nil; u == nil || !distsql.MayPassLocally(failure) || x.env.Changed > 0 || u.Epoch != s.vars.Epoch() || u.User != s.env.User.OID {
 		return false
 	}
-	said := s.heard.Len()
+	said := s.notices.Len()
 	q, err := u.Binder.Statement(u.Written)
-	if s.heard.Truncate(said); err != nil {
+	if s.notices.Truncate(said); err != nil {
 		return false
 	}
 	p, err := s.planner(x.catalog, params, len(params) > 0 && search.Custom(x.catalog, q)).Plan(q)

@@ -107,7 +107,7 @@ func (d dryRun) Atomically(st *parser.Statement, run func() error) (err error) {
 	} else {
 		err = run()
 	}
-	if s.passOn(); !s.block {
+	if s.flushNotices(); !s.block {
 		if err == nil {
 			err = s.holdCursors(ctx)
 		}

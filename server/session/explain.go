@@ -27,18 +27,18 @@ import (
 type explaining struct {
 	s *Session
 	explaincmd.Output
-	wrong     error // an error in the options; errors in the statement itself take precedence
-	answer    client.Column
-	measures  *explaincmd.Instrumentation
-	wrap      wrapping
-	fragments distsql.Explain
-	start     datetime.Timestamp // of the planning
+	optionsErr error // an error in the options; errors in the statement itself take precedence
+	answer     client.Column
+	measures   *explaincmd.Instrumentation
+	wrap       wrapping
+	fragments  distsql.Explain
+	start      datetime.Timestamp // of the planning
 }
 
 // explain runs EXPLAIN.
 func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) error {
 	e := &explaining{s: s, answer: explaincmd.Column(sql, n), start: s.engine.Now()}
-	e.Options, e.wrong = explaincmd.ParseOptions(sql, n.Options)
+	e.Options, e.optionsErr = explaincmd.ParseOptions(sql, n.Options)
 	if e.ApplyLevel(s.format.Level); e.Buffers || e.WAL {
 		e.Meter = s.meter()
 	}
@@ -54,7 +54,7 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 	switch made := node.GetCreateTableAsStmt(); {
 	case made == nil:
 		err = e.query(ctx, sql, node, e.Analyze)
-	case e.Analyze && e.wrong == nil:
+	case e.Analyze && e.optionsErr == nil:
 		_, err = s.withDDLHooks(ctx, sql, node, func() (string, error) { return "", e.createAs(ctx, sql, made) })
 	default:
 		err = e.unmade(ctx, sql, made)
@@ -133,8 +133,8 @@ func (e *explaining) query(ctx context.Context, sql string, node *pg.Node, runs 
 		node, of.cursor = n.Query, true
 	}
 	switch refresh := node.GetRefreshMatViewStmt() != nil; {
-	case refresh && e.wrong != nil:
-		return e.wrong
+	case refresh && e.optionsErr != nil:
+		return e.optionsErr
 	case refresh:
 		e.AddUtility("Utility Statement", "Utility statements have no plan structure")
 		return nil
@@ -155,10 +155,10 @@ func (e *explaining) query(ctx context.Context, sql string, node *pg.Node, runs 
 		return err
 	}
 	defer x.close()
-	if e.wrong != nil {
-		return e.wrong
+	if e.optionsErr != nil {
+		return e.optionsErr
 	}
-	var rules ruled
+	var rules ruleActions
 	if x.ruled != nil {
 		rules, x.ruled = *x.ruled, nil // the rules' actions must be explained, not just run
 	}
@@ -176,8 +176,8 @@ func (e *explaining) query(ctx context.Context, sql string, node *pg.Node, runs 
 
 // follow explains the queries that rules have added to a statement.
 func (e *explaining) follow(ctx context.Context, of *Prepared, snapshot catalog.Snapshot, list []*logical.Query, params []*vector.Vector) error {
-	if e.wrong != nil {
-		return e.wrong
+	if e.optionsErr != nil {
+		return e.optionsErr
 	}
 	for _, q := range list {
 		if q.Silent { // even with ANALYZE nobody is notified

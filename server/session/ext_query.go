@@ -95,7 +95,7 @@ func (x extSession) PrepareAdjusted(q ext.Query, adjust func(*bind.Binder)) (fun
 		statement.p.adjust = func(b *bind.Binder) { b.Transitions, b.VersionsOf = inputs, q.Input.Table }
 	}
 	return func() (int64, error) {
-		if err := x.s.calls.Deeper(); err != nil {
+		if err := x.s.calls.CheckDepth(); err != nil {
 			return 0, err
 		}
 		x.s.calls.Enter(text(q.SQL))
@@ -173,7 +173,7 @@ func (s *Session) Do(ctx context.Context, fn func(ext.Session) error) error {
 	s.interrupted.Store(nil)
 	s.reconfigure()
 	s.running("")
-	return s.inOne(ctx, 1, func(context.Context, int) (string, error) {
+	return s.inImplicitTransaction(ctx, 1, func(context.Context, int) (string, error) {
 		if _, err := s.Txn(); err != nil {
 			return "", err
 		}

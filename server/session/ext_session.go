@@ -52,10 +52,10 @@ func (s *Session) BeginReadOnly(ctx context.Context) error {
 	s.env.StatementTime = s.engine.Now()
 	s.interrupted.Store(nil)
 	s.reconfigure()
-	if err := s.assure(ctx); err != nil {
+	if err := s.checkMayStart(ctx); err != nil {
 		return err
 	}
-	s.log.sampled = s.luck(s.current().logging.Transactions)
+	s.log.sampled = s.sample(s.current().logging.Transactions)
 	s.begin()
 	s.block = true
 	return s.vars.Set("transaction_read_only", "on", true)

@@ -32,7 +32,7 @@ func (s *Session) observed(sql string, node *pg.Node, run func() (string, error)
 	}
 	user, began, before := s.env.User.OID, s.engine.Now(), s.meter().Read()
 	tag, err := s.admitted(node, run)
-	if s.passOn(); err == nil {
+	if s.flushNotices(); err == nil {
 		err = s.checks.EndStatement() // AFTER triggers are part of the statement
 	}
 	if err != nil {
@@ -63,10 +63,10 @@ func (x *execution) observeNested(p *Prepared) {
 // timePlanning calls retryUntilStable, and measures the time for the hooks.
 func (s *Session) timePlanning(prepare func() (*execution, error)) (*execution, error) {
 	if s.current().hooks.Kinds == 0 {
-		return untilStill(prepare)
+		return retryUntilStable(prepare)
 	}
 	start := s.engine.Now()
-	x, err := untilStill(prepare)
+	x, err := retryUntilStable(prepare)
 	if err == nil {
 		if x.planning = max(s.since(start), 1); !s.calls.Inside() && !s.newest {
 			s.meter().Add(meter.PlanNanoseconds, int64(x.planning))

@@ -142,7 +142,7 @@ type inner struct {
 // executed resolves an EXECUTE to its prepared query and parameters. It returns any other statement unchanged.
 func (i *inner) executed(params []*vector.Vector) (*inner, []*vector.Vector, error) {
 	n := i.p.statement.Node.GetExecuteStmt()
-	if n == nil || i.s.calls.Steady() {
+	if n == nil || i.s.calls.NonVolatile() {
 		return i, params, nil
 	}
 	if p := i.s.statements[n.Name]; p == nil || p.statement == nil || !stmt.IsPlainSelect(p.statement.Node) {
@@ -164,13 +164,13 @@ func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
 	s, node := i.s, i.p.statement.Node
 	step := &step{s: s, atEnd: s.checks.Immediate, levels: s.levels}
 	s.checks.Immediate, s.levels = agenda.Queue{}, nil
-	if !s.calls.Steady() {
+	if !s.calls.NonVolatile() {
 		s.env.Txn.NextCommand()
 	}
 	if parser.IsQuery(node) {
 		i.p.Params = callcmd.TypesOf(params)
 		x, err := s.reuse(s.env.Eval.Context, i.p, node, params)
-		if err == nil && s.calls.Steady() {
+		if err == nil && s.calls.NonVolatile() {
 			err = x.onlyReads()
 		}
 		if err != nil {
@@ -189,7 +189,7 @@ func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
 // utility runs a utility statement.
 func (i *inner) utility(step *step, params []*vector.Vector) error {
 	s, node := i.s, i.p.statement.Node
-	if s.calls.Steady() {
+	if s.calls.NonVolatile() {
 		return sqlerror.NotVolatile(s.tagOf(i.p.sql, node))
 	}
 	if n := node.GetCallStmt(); n != nil {
@@ -313,7 +313,7 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	if !parser.IsQuery(node) {
 		return i.openKept(name, params)
 	}
-	if !s.calls.Steady() {
+	if !s.calls.NonVolatile() {
 		s.env.Txn.NextCommand()
 	}
 	c := &cursor.Declared{Made: s.env.StatementTime}
@@ -330,7 +330,7 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 		x, err = s.reuse(s.env.Eval.Context, i.named, node, params)
 		i.named.wrap = around
 	}
-	if err == nil && s.calls.Steady() {
+	if err == nil && s.calls.NonVolatile() {
 		err = x.onlyReads()
 	}
 	if err != nil {

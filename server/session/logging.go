@@ -25,7 +25,7 @@ import (
 func (s *Session) Wants(took time.Duration) (duration, text bool) {
 	l := s.Logging()
 	exceeds := func(ms int64) bool { return ms >= 0 && took.Milliseconds() >= ms }
-	text = exceeds(l.Least) || exceeds(l.Sample) && s.luck(l.Rate) || s.log.sampled
+	text = exceeds(l.Least) || exceeds(l.Sample) && s.sample(l.Rate) || s.log.sampled
 	return text || l.Duration, text
 }
 
@@ -34,8 +34,8 @@ func (s *Session) Took() time.Duration {
 	return time.Duration(s.engine.Now()-s.env.StatementTime) * time.Microsecond
 }
 
-// luck returns true with the given probability, for log sampling.
-func (s *Session) luck(rate float64) bool {
+// sample returns true with the given probability, for log sampling.
+func (s *Session) sample(rate float64) bool {
 	return rate >= 1 || rate > 0 && s.log.sampler.Float64() <= rate
 }
 
@@ -185,7 +185,7 @@ func (s *Session) waited(w kv.LongWait) {
 func (s *Session) removed(path string, bytes int64) {
 	s.tally.Temporary(bytes)
 	if s.log.tempFilesFrom >= 0 && bytes >= s.log.tempFilesFrom {
-		s.heard.Add(&pgerr.Error{Severity: "LOG", Message: fmt.Sprintf("temporary file: path \"%s\", size %d", filepath.Base(filepath.Dir(path))+"/"+filepath.Base(path), bytes)})
+		s.notices.Add(&pgerr.Error{Severity: "LOG", Message: fmt.Sprintf("temporary file: path \"%s\", size %d", filepath.Base(filepath.Dir(path))+"/"+filepath.Base(path), bytes)})
 	}
 }
 

@@ -23,8 +23,8 @@ func (s *Session) clustered() bool {
 // Listens implements pgwire.Session.
 func (s *Session) Listens() bool { return s.notify.Listening() }
 
-// Heard implements pgwire.Session.
-func (s *Session) Heard() []client.Notification { return s.notify.Take() }
+// TakeNotifications implements pgwire.Session.
+func (s *Session) TakeNotifications() []client.Notification { return s.notify.Take() }
 
-// Silent implements pgwire.Session.
-func (s *Session) Silent(now bool) bool { return s.notify.SetIdle(now) }
+// SetIdle implements pgwire.Session.
+func (s *Session) SetIdle(now bool) bool { return s.notify.SetIdle(now) }

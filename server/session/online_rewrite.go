@@ -65,7 +65,7 @@ func (s *Session) alterOnline(ctx context.Context, sql string, node *pg.Node, ru
 		o.Record.Statement, o.Record.User, o.Record.Settings = sql, s.sessionUser().OID, s.settingsToResume()
 		o.Record.TxnTime, o.Record.StatementTime = s.env.TxnTime, s.env.StatementTime
 	}
-	o.Refusal = s.alone("an online rewrite")
+	o.Refusal = s.preventInTransactionBlock("an online rewrite")
 	return s.Maintenance().RewriteOnline(ctx, o, run)
 }
 

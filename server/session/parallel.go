@@ -39,14 +39,14 @@ func (o operators) GiveWay(ctx context.Context, since datetime.Timestamp) dateti
 		func(micros int64) { _ = e.sleep(ctx, micros) }) // the scan notices a cancellation itself
 }
 
-// steered is the op.Session of a plan with hints.
-type steered struct {
+// hintedOperators is the op.Session of a plan with hints.
+type hintedOperators struct {
 	operators
 	asked *plan.Asked
 }
 
 // ReserveWorkers implements op.Session.
-func (o steered) ReserveWorkers(span kv.Span, cost float64) (parts, workers int, release func()) {
+func (o hintedOperators) ReserveWorkers(span kv.Span, cost float64) (parts, workers int, release func()) {
 	gather := o.asked.Gather
 	for storage, w := range o.asked.Workers {
 		if bytes.HasPrefix(span.Start, kv.StoragePrefix(nil, kv.StorageID(storage))) {
@@ -59,7 +59,7 @@ func (o steered) ReserveWorkers(span kv.Span, cost float64) (parts, workers int,
 }
 
 // Segments implements op.Session.
-func (o steered) Segments(t *desc.Relation, view kv.View) *column.Table {
+func (o hintedOperators) Segments(t *desc.Relation, view kv.View) *column.Table {
 	if o.asked.Rows {
 		return nil
 	}

@@ -95,7 +95,7 @@ func init() { // not an initializer, since the callbacks refer back to the list
 					s.closePortalsSince(since)
 				}
 			},
-			abort: (*Session).unhold,
+			abort: (*Session).closeHeldCursors,
 			release: func(s *Session, _ *savepoint) {
 				for _, q := range s.portals {
 					q.depth = min(q.depth, len(s.savepoints))

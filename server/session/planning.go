@@ -56,7 +56,7 @@ func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector
 	}
 	o.Stored = func(text string, cols []logical.Col) (expr.Expr, error) {
 		b := s.binder(text, snapshot, nil, false)
-		b.Inline, b.AskLater = true, true
+		b.Inline, b.DeferExecuteChecks = true, true
 		return b.Stored(text, cols)
 	}
 	s.env.Eval.Functions = s.functions(snapshot) // estimates depend on operators, including user-defined ones
@@ -65,7 +65,7 @@ func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector
 		env := s.env.Eval
 		env.Functions, o.Env = s.functions(snapshot), &env
 	}
-	o.System, o.Snapshot = systable.New(&s.envs.systable, snapshot, nil).Estimate, s.behind(snapshot)
+	o.System, o.Snapshot = systable.New(&s.envs.systable, snapshot, nil).Estimate, s.outdatedSnapshot(snapshot)
 	if o.Snapshot != 0 && s.standby.Coordinates {
 		o.Hidden = s.standby.BuiltAfterSnapshot
 	}

@@ -69,7 +69,7 @@ type Prepared struct {
 	idle      bool                // it is only explained, not run
 	cursor    bool                // it is read through a cursor
 	wrap      wrapping            // wraps its operators, or nil
-	told      bool                // its columns may have been described to the client
+	described bool                // its columns may have been described to the client
 	variables procedure.Variables // the enclosing function's variables, which are its parameters, or nil
 	spare     []*vector.Vector    // the parameter vectors of a finished run, for reuse
 	adjust    func(*bind.Binder)  // customizes its binder, or nil
@@ -101,11 +101,11 @@ type cachedPlan struct {
 	epoch     int
 	user      types.OID // the role whose privileges and policies apply
 	// unforced is Session.unforced at planning time.
-	unforced bool
-	runs     int  // runs before replanning, since tables grow; increases while the plan stays the same
-	left     int  // runs remaining
-	alone    bool // distributed execution was considered and rejected
-	trusted  bool // it had a slow run, but replanning found nothing better
+	unforced  bool
+	runs      int  // runs before replanning, since tables grow; increases while the plan stays the same
+	left      int  // runs remaining
+	localOnly bool // distributed execution was considered and rejected
+	trusted   bool // it had a slow run, but replanning found nothing better
 	// repeats is set if an execution of the plan can be reused, and idle is a free one. The pointer is weak, so the garbage
 	// collector reclaims the buffers of an idle session.
 	repeats bool
@@ -118,8 +118,8 @@ type cachedPlan struct {
 
 const (
 	// planRuns is the number of runs after which a cached plan is first replanned.
-	planRuns = 256
-	mostRuns = planRuns << 8
+	planRuns    = 256
+	maxPlanRuns = planRuns << 8
 	// longRun is the run time, in µs, above which planning time is negligible.
 	longRun = 10000
 	// parsing is the memory needed to parse a parameter, as a multiple of its length.
@@ -172,7 +172,7 @@ func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.
 		if len(list) > 1 {
 			return pgerr.New(pgerr.SyntaxError, "cannot insert multiple commands into a prepared statement")
 		}
-		p := &Prepared{sql: sql, made: s.env.StatementTime, told: true}
+		p := &Prepared{sql: sql, made: s.env.StatementTime, described: true}
 		if len(list) == 1 {
 			p.statement = &list[0]
 			s.log.trace.Describe(p.statement.Text, p.statement.Node)
@@ -293,7 +293,7 @@ func (s *Session) analyzeQuery(p *Prepared, node *pg.Node, declared []types.OID)
 	if err := s.restricted(b.Catalog, query.Needs); err != nil {
 		return nil, err
 	}
-	if p.told {
+	if p.described {
 		p.reading = rebind.Capture(&s.envs.rebind, b.Catalog, query.Uses)
 	}
 	p.Params, err = b.ParamTypes()
@@ -420,7 +420,7 @@ func (s *Session) Portal(ctx context.Context, name string) ([]client.Column, []i
 // noPortal returns the error for a missing portal. To the client, one that an error has closed still exists until the
 // transaction block ends.
 func (s *Session) noPortal(name string) error {
-	if s.spoiled[name] {
+	if s.abortedPortals[name] {
 		return sqlerror.Aborted()
 	}
 	return pgerr.Newf(pgerr.InvalidCursorName, "portal \"%s\" does not exist", name)
@@ -475,7 +475,7 @@ func (s *Session) reuse(ctx context.Context, p *Prepared, node *pg.Node, params 
 	if err != nil {
 		return nil, err
 	}
-	if p.told && !slices.EqualFunc(p.Columns, x.columns, result.SameColumn) {
+	if p.described && !slices.EqualFunc(p.Columns, x.columns, result.SameColumn) {
 		x.close()
 		return nil, sqlerror.ChangedResult()
 	}
@@ -484,7 +484,7 @@ func (s *Session) reuse(ctx context.Context, p *Prepared, node *pg.Node, params 
 }
 
 func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector) (*execution, error) {
-	if err := s.doubt(ctx, p, node); err != nil {
+	if err := s.replanAfterSlowRun(ctx, p, node); err != nil {
 		return nil, err
 	}
 	if p.own > 0 {
@@ -513,19 +513,19 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 	switch {
 	case err != nil:
 		return nil, err
-	case x.ruled != nil || s.behind(x.catalog) != 0:
+	case x.ruled != nil || s.outdatedSnapshot(x.catalog) != 0:
 	case !x.plan.Fixed:
 		s.keepPlan(p, x.plan, x.result.query, x.catalog)
-		p.cached.alone = s.mayDistribute() && (s.env.Txn.Assigned() == 0 || x.plan.Cost() < distsql.MinCost) // its writes may have ruled out fragments
+		p.cached.localOnly = s.mayDistribute() && (s.env.Txn.Assigned() == 0 || x.plan.Cost() < distsql.MinCost) // its writes may have ruled out fragments
 	case x.optional:
 		p.customs.Add(x.plan.Root.Estimate().Total)
 	}
 	return x, nil
 }
 
-// mostOthers limits the plans that a statement caches besides its latest. A pooled connection may alternate between roles or
+// maxOtherPlans limits the plans that a statement caches besides its latest. A pooled connection may alternate between roles or
 // settings.
-const mostOthers = 3
+const maxOtherPlans = 3
 
 // suits reports whether a plan was made for the current user and settings.
 func (s *Session) suits(k *cachedPlan) bool {
@@ -550,10 +550,10 @@ func (s *Session) fitting(p *Prepared) *cachedPlan {
 func (s *Session) keepPlan(p *Prepared, made *plan.Plan, result *resultcache.Query, snapshot catalog.Snapshot) {
 	runs := planRuns
 	if k := p.cached; k != nil && plancache.Equivalent(made.Root, k.plan.Root) {
-		runs = min(4*k.runs, mostRuns)
+		runs = min(4*k.runs, maxPlanRuns)
 	}
 	if k := p.cached; k != nil && !s.suits(k) {
-		p.others = slices.Insert(p.others[:min(len(p.others), mostOthers-1)], 0, k)
+		p.others = slices.Insert(p.others[:min(len(p.others), maxOtherPlans-1)], 0, k)
 	}
 	if result.DependsOnCatalog() {
 		snapshot.DependOnAll()
@@ -578,7 +578,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	if err != nil {
 		return nil, err
 	}
-	if !s.holds(&k.depends, snapshot) || s.engine.Placement() != k.placement || s.masksOutdated(snapshot) || s.behind(snapshot) != 0 || s.env.ReadOnly && txnmode.Writes(snapshot, k.plan.Needs) || k.outgrown(s.statistics(snapshot)) ||
+	if !s.holds(&k.depends, snapshot) || s.engine.Placement() != k.placement || s.masksOutdated(snapshot) || s.outdatedSnapshot(snapshot) != 0 || s.env.ReadOnly && txnmode.Writes(snapshot, k.plan.Needs) || k.outgrown(s.statistics(snapshot)) ||
 		s.engine.Maintenance.IndexReleases.Load() != k.releases {
 		return nil, partitions.ErrMoved
 	}
@@ -654,9 +654,9 @@ func (p *Prepared) trial() *Prepared {
 	return &c
 }
 
-// doubt replans a statement after a slow run, with that run's parameters. If the plan differs, the next runs get custom plans.
+// replanAfterSlowRun replans a statement after a slow run, with that run's parameters. If the plan differs, the next runs get custom plans.
 // Otherwise the cached plan is trusted from then on.
-func (s *Session) doubt(ctx context.Context, p *Prepared, node *pg.Node) error {
+func (s *Session) replanAfterSlowRun(ctx context.Context, p *Prepared, node *pg.Node) error {
 	slow, k := p.slow, p.cached
 	p.slow = nil
 	if s.current().custom {
@@ -697,7 +697,7 @@ func (s *Session) CloseStatement(name string) { delete(s.statements, name) }
 // ClosePortal closes a portal. An unknown name is no error.
 func (s *Session) ClosePortal(name string) {
 	s.closePortal(name)
-	delete(s.spoiled, name)
+	delete(s.abortedPortals, name)
 }
 
 func (s *Session) closePortal(name string) {

@@ -42,10 +42,10 @@ func (s *Session) prepareStatement(ctx context.Context, sql, own string, n *pg.P
 		}
 		declared = append(declared, t.OID)
 	}
-	p := &Prepared{sql: sql, ownText: own, statement: &parser.Statement{Node: stmt.SelectInto(n.Query)}, made: s.env.StatementTime, fromSQL: true, told: true}
+	p := &Prepared{sql: sql, ownText: own, statement: &parser.Statement{Node: stmt.SelectInto(n.Query)}, made: s.env.StatementTime, fromSQL: true, described: true}
 	inner := stmt.InnerQuery(p.statement.Node)             // of SELECT … INTO
 	if s.env.Txn.Options().Isolation != kv.ReadCommitted { // it counts as the transaction's first query
-		s.keptSnapshot()
+		s.transactionSnapshot()
 	}
 	s.env.Queried = true
 	if _, err := s.locked(ctx, func(catalog.Snapshot) ([]logical.Use, error) {

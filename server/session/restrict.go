@@ -36,8 +36,8 @@ func (s *Session) tagOf(sql string, node *pg.Node) string {
 var lasting = map[string]string{"CLOSE CURSOR ALL": "CLOSE", "PREPARE": "PREPARE", "DEALLOCATE": "DEALLOCATE", "DEALLOCATE ALL": "DEALLOCATE", "LISTEN": "LISTEN",
 	"UNLISTEN": "UNLISTEN", "DISCARD ALL": "DISCARD", "DISCARD PLANS": "DISCARD", "DISCARD SEQUENCES": "DISCARD", "DISCARD TEMP": "DISCARD"}
 
-// unrestricted refuses such a statement within a security-restricted operation.
-func (s *Session) unrestricted(node *pg.Node) error {
+// checkRestrictedOperation refuses such a statement within a security-restricted operation.
+func (s *Session) checkRestrictedOperation(node *pg.Node) error {
 	if s.acting != restricted {
 		return nil
 	}

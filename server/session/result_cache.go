@@ -22,7 +22,7 @@ type resultUse struct {
 
 // analyzeForCache returns nil unless p is a client's query for which a hint or the setting enables the result cache.
 func (s *Session) analyzeForCache(p *Prepared, snapshot catalog.Snapshot, q *logical.Query, hints *hint.List) *resultcache.Query {
-	if writes(q.Command) || q.ByRules() || p.cursor || !p.answers && !p.told && p.explained == nil || s.engine.Results == nil {
+	if writes(q.Command) || q.RewrittenByRules() || p.cursor || !p.answers && !p.described && p.explained == nil || s.engine.Results == nil {
 		return nil
 	}
 	if comment, found := hint.Comment(p.sql); found && hints == nil && setting.HintPlanEnableHint.In(s) { // pg_hint_plan is not needed
@@ -73,7 +73,7 @@ func (x *execution) cacheRequest() *resultcache.Request {
 func (x *execution) open() error {
 	if r := &x.result; r.query != nil {
 		r.access.Close() // of a scan that is restarted
-		r.access, r.notices = x.session.engine.Results.Open(x.cacheRequest()), x.session.heard.Raised.Load()
+		r.access, r.notices = x.session.engine.Results.Open(x.cacheRequest()), x.session.notices.Raised.Load()
 		if r.access.Hit() {
 			return nil
 		}
@@ -89,7 +89,7 @@ func (x *execution) next(limit int) (*vector.Batch, error) {
 	}
 	b, err := x.root.Next(limit)
 	if access != nil && err == nil {
-		if x.session.heard.Raised.Load() != x.result.notices {
+		if x.session.notices.Raised.Load() != x.result.notices {
 			access.Abandon("the query raised a notice")
 		}
 		access.Record(b)

@@ -25,5 +25,5 @@ func (e *Engine) ResumeBuild(ctx context.Context, b *maintenance.Build, database
 	s.Attach(&client.Local{})
 	s.env.StatementTime = e.Now()
 	s.running(description)
-	return s.inOne(ctx, 1, func(ctx context.Context, _ int) (string, error) { return "", s.Maintenance().ResumeBuild(ctx, b) })
+	return s.inImplicitTransaction(ctx, 1, func(ctx context.Context, _ int) (string, error) { return "", s.Maintenance().ResumeBuild(ctx, b) })
 }

@@ -149,7 +149,7 @@ func (l language) Part(of *bind.Routine, statement *parser.Statement) call.Part 
 
 func (t *part) Start(params []*vector.Vector) (call.Query, error) {
 	s, p, node := t.s, t.p, t.p.statement.Node
-	changing := !s.calls.Steady()
+	changing := !s.calls.NonVolatile()
 	if changing {
 		s.env.Txn.NextCommand()
 	}

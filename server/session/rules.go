@@ -11,8 +11,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// ruled has the actions that rewrite rules have added to a statement's main query.
-type ruled struct {
+// ruleActions has the actions that rewrite rules have added to a statement's main query.
+type ruleActions struct {
 	ctx      context.Context
 	after    []*logical.Query
 	answers  bool        // the rows of SELECT actions go to the client too
@@ -57,7 +57,7 @@ func (s *Session) rewritten(ctx context.Context, p *Prepared, snapshot catalog.S
 	}
 	x, err := s.planAs(ctx, p, snapshot, query, params, hints)
 	if err == nil {
-		x.ruled = &ruled{ctx: ctx, after: query.After, answers: p.answers, replaced: query.Ruled != logical.Select}
+		x.ruled = &ruleActions{ctx: ctx, after: query.After, answers: p.answers, replaced: query.Ruled != logical.Select}
 	}
 	return x, err
 }

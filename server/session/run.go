@@ -94,7 +94,7 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 		NamesCatalog: func() bool { return slices.Contains(s.path(snapshot).Schemas(false), types.PgCatalog) },
 		TempFirst:    func() bool { return s.path(snapshot).TempFirst() },
 		TempSchema:   s.temp.Find(snapshot.Schema), User: s.env.User.OID, SessionUser: s.sessionUser().OID,
-		Database: s.env.Database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.vars.CheckStored, CheckParameter: guc.CheckParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Eval.Interrupt, Replica: s.current().replica, Applying: (s.kind == login.ApplyWorker && s.calls.Depth() == 0 || s.checks.Replaying()) && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
+		Database: s.env.Database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.vars.CheckStored, CheckParameter: guc.CheckParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Eval.Interrupt, Replica: s.current().replica, Applying: (s.kind == login.ApplyWorker && s.calls.Depth() == 0 || s.checks.Replaying()) && s.calls.Triggers() == 0, RowSecurityOff: s.current().unsecured, Unforced: s.unforced,
 		Backslashes: !s.current().conforming, NullEquals: s.current().nullEquals, Positions: positions, Settings: s,
 		KeepCalls: !s.env.Eval.Uses(optimization.FunctionInlining), KeepCasts: !s.env.Eval.Uses(optimization.TypedLiterals),
 		KeepCTEs: !s.env.Eval.Uses(optimization.SharedCTEInlining), Masking: s})
@@ -137,7 +137,7 @@ type execution struct {
 	fields   []types.Field // of columns, as a function sees them
 	inner    []openSet
 	optional bool              // a custom plan: the parameter values decided which conditions it has
-	ruled    *ruled            // what rules have added, or nil
+	ruled    *ruleActions      // what rules have added, or nil
 	fallback *distsql.Fallback // set while a distributed query can still restart locally, before the client has a row
 	profile  *profile.Profile  // nil unless traced, observed or under auto_explain
 	result   resultUse
@@ -190,7 +190,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		if p.statement == nil { // otherwise it was checked when it was prepared
 			err = s.restricted(snapshot, query.Needs)
 		}
-		if query.ByRules() { // some actions will have run before the last is planned
+		if query.RewrittenByRules() { // some actions will have run before the last is planned
 			partitions.AddAll(snapshot, query)
 		}
 		return query.Uses, err
@@ -204,7 +204,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 	if err != nil {
 		return nil, err
 	}
-	if query.ByRules() {
+	if query.RewrittenByRules() {
 		return s.rewritten(ctx, p, snapshot, query, values, hints)
 	}
 	cacheable := s.analyzeForCache(p, snapshot, query, hints)
@@ -216,7 +216,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 	}
 	var shared func()
 	var shipment *distsql.Shipment
-	if hints == nil && !p.cursor && s.distributes(query.Command) && s.behind(snapshot) == 0 {
+	if hints == nil && !p.cursor && s.distributes(query.Command) && s.outdatedSnapshot(snapshot) == 0 {
 		if shipment = s.ship(snapshot, b, query, values); shipment == nil && s.env.Eval.Uses(optimization.DistributedQuery) {
 			shared, err = s.distsql().Distribute(ctx, snapshot, b, node, query, values)
 		}
@@ -256,7 +256,7 @@ func (s *Session) locked(ctx context.Context, bind func(catalog.Snapshot) ([]log
 		if err != nil {
 			return nil, err
 		}
-		said := s.heard.Len()
+		said := s.notices.Len()
 		uses, err := bind(snapshot)
 		if err != nil {
 			return nil, err
@@ -271,7 +271,7 @@ func (s *Session) locked(ctx context.Context, bind func(catalog.Snapshot) ([]log
 		if now.Version() == snapshot.Version() {
 			return snapshot, nil
 		}
-		s.heard.Truncate(said) // binding again repeats the notices
+		s.notices.Truncate(said) // binding again repeats the notices
 	}
 }
 
@@ -385,7 +385,7 @@ func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *pla
 		Backlog: s.engine.Maintenance.Backlog, IndexCache: &s.engine.Maintenance.Segments.Cache}
 	x.env.StoredRecords, x.env.Batches = p.StoredRecords, &x.batches
 	if p.Asked != nil {
-		x.env.Session = steered{operators{s}, p.Asked}
+		x.env.Session = hintedOperators{operators{s}, p.Asked}
 	}
 	if wrap != nil {
 		x.triggers = explaincmd.MeasureTriggers(x.env, p, s.engine.Now)
@@ -698,9 +698,9 @@ func (s *Session) path(c catalog.Snapshot) guc.Path {
 	return guc.Path{Catalog: c, Names: s.pathNames(), Role: s.env.User.OID, Temp: s.temp.Find(c.Schema)}
 }
 
-// untilStill repeats prepare until no concurrent catalog change invalidates it. That terminates because the locks acquired so
+// retryUntilStable repeats prepare until no concurrent catalog change invalidates it. That terminates because the locks acquired so
 // far are kept.
-func untilStill(prepare func() (*execution, error)) (*execution, error) {
+func retryUntilStable(prepare func() (*execution, error)) (*execution, error) {
 	for {
 		x, err := prepare()
 		if err != partitions.ErrMoved && err != errCompressed {

@@ -16,7 +16,7 @@ import (
 
 // command runs a text if it is a command of the replication protocol, and reports whether it was.
 func (s *Session) command(ctx context.Context, text string) (is bool, err error) {
-	s.takeBack()
+	s.releaseExportedSnapshot()
 	c, err := sender.Parse(text)
 	if err != nil {
 		return true, s.fail(ctx, err)
@@ -59,7 +59,7 @@ func (s *Session) lendSnapshot(ctx context.Context, at kv.Timestamp, cut *shard.
 	return s.exported.Name, nil
 }
 
-func (s *Session) takeBack() {
+func (s *Session) releaseExportedSnapshot() {
 	s.engine.exports.Return(s.exported)
 	s.exported = nil
 }

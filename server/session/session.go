@@ -88,7 +88,7 @@ type Session struct {
 	explained    *distsql.Explain // the EXPLAIN ANALYZE whose query runs, or nil
 	bound        *Portal          // the parameters for the starting utility statement; see takeBound
 	format       format.Context
-	heard        message.Queue
+	notices      message.Queue
 	style        datetime.Style
 	random       *rand.Rand // replaced by setseed
 	lifts        lifts
@@ -260,10 +260,10 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 	if e.Host != nil {
 		s.env.Eval.Session = &extensions{extSession: extSession{s}}
 	}
-	s.format.Notice, s.format.Decode, s.format.Interrupt = s.heard.Add, fromEncoding, s.env.Eval.Interrupt
+	s.format.Notice, s.format.Decode, s.format.Interrupt = s.notices.Add, fromEncoding, s.env.Eval.Interrupt
 	s.vars.Init(&w.settings, e.Configuration, e.Zone, user)
 	if logsIn { // else the settings could name another role or another moment
-		login.ApplyStored(&s.vars, shared, role, db, s.heard.Add)
+		login.ApplyStored(&s.vars, shared, role, db, s.notices.Add)
 	}
 	for name, value := range options {
 		if err := s.vars.SetInitial(name, value, guc.FromClient); err != nil {
@@ -374,7 +374,7 @@ func (s *Session) IdleTimeout() int64 {
 
 // notice passes a notice on if client_min_messages lets it through.
 func (s *Session) notice(e *pgerr.Error) {
-	s.heard.Raised.Add(1)
+	s.notices.Raised.Add(1)
 	if s.lifts.learning {
 		s.lifts.momentary = true
 		return
@@ -435,7 +435,7 @@ func (s *Session) leave() {
 		}
 	})
 	s.notify.UnlistenAll()
-	s.takeBack()
+	s.releaseExportedSnapshot()
 	s.replication.ResetOrigin()
 	s.replication.DropTemporarySlots()
 	s.env.Locker.UnlockAllAdvisory()
@@ -463,7 +463,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	if l := s.lifted(sql); l != nil {
 		s.traceSimple(&parser.Statement{Text: sql, Node: l.prepared.statement.Node}, true, parent)
 		s.log.phase = byWord
-		return s.inOne(ctx, 1, func(ctx context.Context, _ int) (string, error) {
+		return s.inImplicitTransaction(ctx, 1, func(ctx context.Context, _ int) (string, error) {
 			return s.observed(sql, nil, func() (string, error) { return s.runLifted(ctx, l) })
 		})
 	}
@@ -483,15 +483,15 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	if len(list) == 0 {
 		return s.results.Empty()
 	}
-	return s.inOne(ctx, len(list), func(ctx context.Context, i int) (string, error) {
+	return s.inImplicitTransaction(ctx, len(list), func(ctx context.Context, i int) (string, error) {
 		s.log.node = list[i].Node
 		s.traceSimple(&list[i], i == 0, parent)
 		return s.observed(list[i].Text, list[i].Node, func() (string, error) { return s.run(ctx, sql, &list[i]) })
 	})
 }
 
-// inOne runs n statements in one implicit transaction, unless they include transaction control.
-func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, int) (string, error)) error {
+// inImplicitTransaction runs n statements in one implicit transaction, unless they include transaction control.
+func (s *Session) inImplicitTransaction(ctx context.Context, n int, run func(context.Context, int) (string, error)) error {
 	s.several = n > 1
 	defer func() { s.several = false }()
 	first := s.handover.skip
@@ -511,7 +511,7 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 		s.log.trace.Result(&s.envs.tracer, tag)
 		// Commit before reporting the last statement's completion.
 		if i == n-1 && !s.block {
-			if err := s.windUp(ctx); err != nil {
+			if err := s.runDeferredWork(ctx); err != nil {
 				return s.fail(ctx, err)
 			}
 			if err := s.commit(ctx); err != nil {
@@ -526,9 +526,9 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 	return s.Sync(ctx)
 }
 
-// windUp runs the deferred work of an implicit transaction before its commit: checks, WITH HOLD cursors and incremental views.
+// runDeferredWork runs the deferred work of an implicit transaction before its commit: checks, WITH HOLD cursors and incremental views.
 // That may take long, so it can be cancelled. As in PostgreSQL, statement_timeout does not apply.
-func (s *Session) windUp(ctx context.Context) error {
+func (s *Session) runDeferredWork(ctx context.Context) error {
 	if !s.checks.Pending() && !s.mustHold() && !s.extensions().views.Pending() {
 		return nil
 	}
@@ -583,11 +583,11 @@ func (s *Session) Sync(ctx context.Context) error {
 	if s.block {
 		return nil
 	}
-	if err := s.windUp(ctx); err != nil {
+	if err := s.runDeferredWork(ctx); err != nil {
 		return s.fail(ctx, err)
 	}
 	s.closePortals()
-	s.passOn() // the notices about their temporary files
+	s.flushNotices() // the notices about their temporary files
 	if err := s.commit(ctx); err != nil {
 		return s.endTrace(s.translate(ctx, err))
 	}
@@ -612,9 +612,9 @@ func (s *Session) fail(ctx context.Context, err error) error {
 	}
 	if s.block {
 		if !s.failed {
-			s.spoiled = map[string]bool{}
+			s.abortedPortals = map[string]bool{}
 			for name := range s.portals {
-				s.spoiled[name] = true
+				s.abortedPortals[name] = true
 			}
 		}
 		s.failed = true
@@ -654,7 +654,7 @@ func (s *Session) statement(ctx context.Context, run func(context.Context) error
 func (s *Session) runStatement(i *interrupt.Context, run func(context.Context) error) error {
 	ctx := context.Context(i)
 	if s.env.Txn == nil {
-		s.log.sampled = s.luck(s.current().logging.Transactions)
+		s.log.sampled = s.sample(s.current().logging.Transactions)
 	}
 	defer s.limit(i)()
 	s.enter(i)
@@ -665,11 +665,11 @@ func (s *Session) runStatement(i *interrupt.Context, run func(context.Context) e
 		}
 		s.lasting, s.levels = nil, nil
 	}()
-	err := s.assure(ctx)
+	err := s.checkMayStart(ctx)
 	if err == nil {
 		err = run(ctx)
 	}
-	s.passOn()
+	s.flushNotices()
 	if err == nil {
 		err = s.finishStatement()
 	}
@@ -679,9 +679,9 @@ func (s *Session) runStatement(i *interrupt.Context, run func(context.Context) e
 	return err
 }
 
-// passOn sends the queued notices to the client and the log.
-func (s *Session) passOn() {
-	for _, notice := range s.heard.Take() {
+// flushNotices sends the queued notices to the client and the log.
+func (s *Session) flushNotices() {
+	for _, notice := range s.notices.Take() {
 		s.notice(notice)
 	}
 }

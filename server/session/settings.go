@@ -91,7 +91,7 @@ func (s *Session) apply(d *setting.Setting) {
 	case "isn.weak":
 		s.applyWeakISN()
 	case "role", "session_authorization":
-		s.become()
+		s.applyRoleSettings()
 	case "tcp_keepalives_idle", "tcp_keepalives_interval", "tcp_keepalives_count", "tcp_user_timeout":
 		if s.onKeepalives != nil {
 			s.onKeepalives(s.keepalives())
@@ -115,12 +115,12 @@ func (s *Session) applySetClauses(config []string, undo []func()) (leave func(),
 	if !has("client_min_messages=") {
 		return s.vars.OverrideAll(config, undo)
 	}
-	s.passOn() // a queued notice is filtered by the level under which it was raised
+	s.flushNotices() // a queued notice is filtered by the level under which it was raised
 	restore, err := s.vars.OverrideAll(config, undo)
 	if err != nil {
 		return nil, err
 	}
-	return func() { s.passOn(); restore() }, nil
+	return func() { s.flushNotices(); restore() }, nil
 }
 
 // fromEncoding converts text from the named encoding to UTF-8.

@@ -103,7 +103,7 @@ func (s *Session) sharePlan(p *Prepared) {
 func (p *Prepared) analyzedCopy() *Prepared {
 	statement := *p.statement
 	statement.Node = proto.CloneOf(statement.Node)
-	return &Prepared{sql: p.sql, statement: &statement, Params: p.Params, Columns: p.Columns, answers: p.answers, told: p.told, many: p.many, analyzed: p.analyzed}
+	return &Prepared{sql: p.sql, statement: &statement, Params: p.Params, Columns: p.Columns, answers: p.answers, described: p.described, many: p.many, analyzed: p.analyzed}
 }
 
 // adopt returns the session's copy of a shared statement.

@@ -40,15 +40,15 @@ func (e *Engine) NewWatcher() kv.Watcher {
 
 // Lead makes the engine a leader's, so that transactions may write. Each statement first calls sure to verify the leadership.
 func (e *Engine) Lead(sure func(context.Context) error) {
-	e.Confirm(sure)
+	e.SetLeadershipCheck(sure)
 	e.role.follows.Store(false)
 }
 
-// Confirm sets the function that verifies the leadership.
-func (e *Engine) Confirm(sure func(context.Context) error) { e.role.sure.Store(&sure) }
+// SetLeadershipCheck sets the function that verifies the leadership.
+func (e *Engine) SetLeadershipCheck(sure func(context.Context) error) { e.role.sure.Store(&sure) }
 
-// Sure returns an error if the node was the leader, but another may be by now.
-func (e *Engine) Sure(ctx context.Context) error {
+// VerifyLeadership returns an error if the node was the leader, but another may be by now.
+func (e *Engine) VerifyLeadership(ctx context.Context) error {
 	if sure := e.role.sure.Load(); sure != nil {
 		return (*sure)(ctx)
 	}
@@ -71,13 +71,13 @@ func (s *Session) Balanced() { s.standby.Balanced = true }
 
 const balancedHint = "Connect with datapunk.balance_reads=off."
 
-// assure checks that a statement may start. A leader that may have been deposed must not answer, since its data may be stale.
-func (s *Session) assure(ctx context.Context) error {
+// checkMayStart checks that a statement may start. A leader that may have been deposed must not answer, since its data may be stale.
+func (s *Session) checkMayStart(ctx context.Context) error {
 	if err := s.checkWorker(); err != nil {
 		return err
 	}
 	s.standby.Due = true
-	if err := s.engine.Sure(ctx); err == nil || ctx.Err() != nil {
+	if err := s.engine.VerifyLeadership(ctx); err == nil || ctx.Err() != nil {
 		return err
 	}
 	s.End(sqlerror.Deposed())

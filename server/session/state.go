@@ -87,7 +87,7 @@ func (s *Session) readsCatalogs() []types.OID {
 func (x state) Counter(name string, object types.OID) (int64, bool) {
 	return x.s.stats.Counter(name, object)
 }
-func (x state) ForgetFigures()                   { x.s.stats.ClearSnapshot() }
+func (x state) ClearStatsSnapshot()              { x.s.stats.ClearSnapshot() }
 func (x state) ResetCounters(relation types.OID) { x.s.stats.ResetCounters(relation) }
 func (x state) ResetCalls(function types.OID)    { x.s.stats.ResetCalls(function) }
 func (x state) ResetServer(target string) error  { return x.s.stats.ResetServer(target) }

@@ -13,8 +13,8 @@ import (
 // function.
 func (s *Session) inBlock() bool { return s.block || s.several || s.calls.Inside() }
 
-// alone refuses a command that manages its own transactions if it would share one, like PostgreSQL's PreventInTransactionBlock.
-func (s *Session) alone(what string) error {
+// preventInTransactionBlock refuses a command that manages its own transactions if it would share one, like PostgreSQL's PreventInTransactionBlock.
+func (s *Session) preventInTransactionBlock(what string) error {
 	switch {
 	case s.block || s.several || len(s.savepoints) > 0:
 		return pgerr.Newf(pgerr.ActiveSqlTransaction, "%s cannot run inside a transaction block", what)

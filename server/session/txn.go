@@ -23,18 +23,18 @@ import (
 
 // txnState is the state of the open transaction, besides stmtenv.Transaction. It is zero between transactions.
 type txnState struct {
-	listed        catalog.Snapshot // see listedCatalog
-	block         bool             // within BEGIN … COMMIT
-	failed        bool
-	committed     bool
-	exports       bool // it has exported a snapshot
-	savepoints    []savepoint
-	counts        []tablestats.Delta
-	spoiled       map[string]bool     // portals that were open when the block failed
-	held          []string            // WITH HOLD cursors materialized for the commit
-	ticket        *loadcontrol.Ticket // nil without load control
-	unseenWriters asof.Writers
-	stopTimer     func() bool // stops transaction_timeout; nil if it is not running
+	listed         catalog.Snapshot // see listedCatalog
+	block          bool             // within BEGIN … COMMIT
+	failed         bool
+	committed      bool
+	exports        bool // it has exported a snapshot
+	savepoints     []savepoint
+	counts         []tablestats.Delta
+	abortedPortals map[string]bool     // portals that were open when the block failed
+	held           []string            // WITH HOLD cursors materialized for the commit
+	ticket         *loadcontrol.Ticket // nil without load control
+	unseenWriters  asof.Writers
+	stopTimer      func() bool // stops transaction_timeout; nil if it is not running
 }
 
 // savepoint holds the state of the store and of each participant.
@@ -152,7 +152,7 @@ func (s *Session) changes() (catalog.Writer, error) {
 		s.env.CatalogChanges = w
 		w.SetLevel(s.format.Level)
 		w.UseLockTimeout(&s.settingsNow.lockTimeout)
-		w.PutOff() // until flushCatalog
+		w.DeferWrites() // until flushCatalog
 	}
 	return s.env.CatalogChanges, s.env.CatalogChanges.Refresh()
 }
@@ -314,6 +314,6 @@ func (s *Session) backTo(at int) error {
 		}
 	}
 	s.savepoints = s.savepoints[:at+1]
-	s.failed, s.spoiled = false, nil
+	s.failed, s.abortedPortals = false, nil
 	return nil
 }

@@ -97,8 +97,8 @@ const (
 	restricted = "security-restricted operation" // code that the user did not call, such as an index expression
 )
 
-// steadfast refuses to set role or session_authorization while the session runs as another role.
-func (s *Session) steadfast(name string) error {
+// checkRoleChange refuses to set role or session_authorization while the session runs as another role.
+func (s *Session) checkRoleChange(name string) error {
 	if key := strings.ToLower(name); s.acting != "" && (key == "role" || key == "session_authorization") {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "cannot set parameter \"%s\" within %s", key, s.acting)
 	}
@@ -155,8 +155,8 @@ func (s *Session) forConstraint(owner types.OID) (restore func()) {
 	return func() { s.env.User, s.acting, s.unforced = user, acting, unforced }
 }
 
-// mayBecome checks SET ROLE and SET SESSION AUTHORIZATION.
-func (s *Session) mayBecome(setting, name string) error {
+// checkSetRole checks SET ROLE and SET SESSION AUTHORIZATION.
+func (s *Session) checkSetRole(setting, name string) error {
 	if setting == "role" && name == "none" {
 		return nil
 	}
@@ -176,8 +176,8 @@ func (s *Session) mayBecome(setting, name string) error {
 	return nil
 }
 
-// become brings the settings role and session_authorization into effect.
-func (s *Session) become() {
+// applyRoleSettings brings the settings role and session_authorization into effect.
+func (s *Session) applyRoleSettings() {
 	s.env.User = s.outerUser()
 	super := "off"
 	if s.env.User.Superuser {

@@ -26,7 +26,7 @@ import (
 
 // utility runs a utility statement.
 func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement) (string, error) {
-	if err := s.unrestricted(st.Node); err != nil {
+	if err := s.checkRestrictedOperation(st.Node); err != nil {
 		return "", err
 	}
 	if d := s.engine.dryRun; d != nil {
@@ -67,7 +67,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	case *pg.Node_DoStmt:
 		tag, err := callcmd.Do(ctx, &s.envs.call, sql, n.DoStmt, !s.block && !s.several)
 		if err != nil && strings.Contains(pgerr.Of(err).Where, "compilation of ") {
-			call.PlaceInBody(sql, err)
+			call.LocateErrorInBody(sql, err)
 		}
 		return tag, err
 	case *pg.Node_DeclareCursorStmt:
@@ -107,7 +107,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 		return s.Maintenance().Cluster(ctx, sql, n.ClusterStmt)
 	}
 	if what := stmt.NonTransactional(st.Node); what != "" {
-		if err := s.alone(what); err != nil {
+		if err := s.preventInTransactionBlock(what); err != nil {
 			return "", err
 		}
 	}
@@ -135,7 +135,7 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 func (s *Session) discard(n *pg.DiscardStmt) (string, error) {
 	switch n.Target {
 	case pg.DiscardMode_DISCARD_ALL:
-		if err := s.alone("DISCARD ALL"); err != nil {
+		if err := s.preventInTransactionBlock("DISCARD ALL"); err != nil {
 			return "", err
 		}
 		s.closeCursors()

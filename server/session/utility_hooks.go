@@ -17,7 +17,7 @@ func (s *Session) withUtilityHooks(ctx context.Context, sql string, st *parser.S
 	}
 	run := func(st *parser.Statement) (string, error) {
 		if node := stmt.SelectInto(st.Node); node.GetCreateTableAsStmt() != nil {
-			return s.runDDL(ctx, st.Text, node, func() (string, error) { return s.createAs(ctx, sql, node.GetCreateTableAsStmt(), plainly) })
+			return s.runDDL(ctx, st.Text, node, func() (string, error) { return s.createAs(ctx, sql, node.GetCreateTableAsStmt(), defaultFilling) })
 		}
 		return s.utility(ctx, sql, st)
 	}

@@ -128,7 +128,7 @@ func (s *Session) wireStatementEnv() {
 
 	env.TxnControl = stmtenv.TxnControl{
 		Begin: s.begin, Commit: s.commit, Rollback: s.end,
-		InBlock: s.inBlock, PreventInBlock: s.alone, PreventOnStandby: s.notOnStandby, LockRelations: s.lockRelations,
+		InBlock: s.inBlock, PreventInBlock: s.preventInTransactionBlock, PreventOnStandby: s.notOnStandby, LockRelations: s.lockRelations,
 		Depth:       func() int { return len(s.savepoints) },
 		LockTimeout: func() int64 { return s.current().lockTimeout },
 	}
@@ -237,7 +237,7 @@ func (s *Session) wireMonitoring() {
 	w.rebind = rebind.Env{Env: env, Settings: &s.vars}
 	w.settings = guc.Env{
 		Env: env, Results: s.currentResults, ApplySetting: s.apply, EffectiveValue: s.valueNow, SetTxnMode: s.setTxnMode,
-		CheckRoleFixed: s.steadfast, CheckRole: s.mayBecome, CheckLevel: e.CheckLevel, CheckCustom: s.checkCustom,
+		CheckRoleFixed: s.checkRoleChange, CheckRole: s.checkSetRole, CheckLevel: e.CheckLevel, CheckCustom: s.checkCustom,
 		ImportSnapshot: func(ctx context.Context, name string) error { return e.exports.Import(ctx, &w.snapshots, name) },
 		CheckAsOf: func(d *setting.Setting, value string) (string, error) {
 			return snapshots.CheckAsOf(&w.snapshots, d, value)

@@ -100,8 +100,8 @@ type Options struct {
 	Replica bool
 	// Applying is set if the statement applies a publisher's change, and so may assign any value to an identity column.
 	Applying bool
-	// Unsecured is set if row_security is off. A statement to which policies would apply then fails.
-	Unsecured bool
+	// RowSecurityOff is set if row_security is off. A statement to which policies would apply then fails.
+	RowSecurityOff bool
 	// Unforced exempts table owners even from forced row security, as the queries of foreign keys need.
 	Unforced bool
 	// Masking supplies the column masks. It may be nil.
@@ -110,8 +110,8 @@ type Options struct {
 	}
 	// Extension is the extension whose script contains the statement, or "".
 	Extension string
-	// Own marks an internal statement. In it, pg_catalog's operators stand for those of the operands' operator classes.
-	Own bool
+	// Internal marks an internal statement. In it, pg_catalog's operators stand for those of the operands' operator classes.
+	Internal bool
 	// Origin says who wrote the statement.
 	Origin Origin
 	// Inline enables the inlining of SQL functions. It is for statements that will run, not for those that are stored or
@@ -122,8 +122,8 @@ type Options struct {
 	DefinitionOnly bool
 	// Files resolves the table functions that read files. It is nil if there are none.
 	Files Files
-	// AskLater defers the EXECUTE checks of functions to the code that evaluates the expressions (MayRun).
-	AskLater bool
+	// DeferExecuteChecks defers the EXECUTE checks of functions to the code that evaluates the expressions (MayRun).
+	DeferExecuteChecks bool
 }
 
 // Binder binds one statement. It translates queries, clauses and expressions, which call each other recursively. The
@@ -244,8 +244,8 @@ func (b *Binder) StoredQuery(node *pg.Node) (*logical.Query, error) {
 // NewColumn allocates a ColumnID that the statement does not use yet, for callers that rewrite it.
 func (ct *columnTable) NewColumn() expr.ColumnID { return ct.newColumn(nil) }
 
-// Kept is like Query for a statement that will be stored or printed. The result stays as it was written.
-func (b *Binder) Kept(node *pg.Node) (*logical.Query, error) {
+// QueryAsWritten is like Query for a statement that will be stored or printed. The result stays as it was written.
+func (b *Binder) QueryAsWritten(node *pg.Node) (*logical.Query, error) {
 	b.rule, b.asIs = true, true
 	return b.Query(node)
 }
@@ -417,9 +417,9 @@ func (b *Binder) newQuery(parent *scope) *query {
 	return q
 }
 
-// goesOn returns an error if the statement was cancelled or the stack is exhausted. It is called for each query, and at
+// checkInterrupt returns an error if the statement was cancelled or the stack is exhausted. It is called for each query, and at
 // intervals for expressions.
-func (rp *reporter) goesOn() error {
+func (rp *reporter) checkInterrupt() error {
 	stack.Poll()
 	if rp.Interrupt != nil {
 		if err := rp.Interrupt(); err != nil {
@@ -431,7 +431,7 @@ func (rp *reporter) goesOn() error {
 
 // open creates the query and scope of a statement, with the names of its WITH clause.
 func (b *Binder) open(parent *scope, with *pg.WithClause) (*scope, error) {
-	if err := b.goesOn(); err != nil {
+	if err := b.checkInterrupt(); err != nil {
 		return nil, err
 	}
 	s := &scope{parent: parent, q: b.newQuery(parent)}

@@ -147,7 +147,7 @@ func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames [
 			}
 		}
 	}
-	if variadic && fn.Variadic == types.Any && !args[len(args)-1].Type().Undomained().IsArray() {
+	if variadic && fn.Variadic == types.Any && !args[len(args)-1].Type().BaseType().IsArray() {
 		return nil, b.Errorf(Location(n.Args[len(n.Args)-1]), pgerr.DatatypeMismatch, "VARIADIC argument must be an array")
 	}
 	if fit.spread && want[len(want)-1] != types.Any {

@@ -103,7 +103,7 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 					o.Expr = o.Expr.(*expr.Cast).Arg // see byBytes
 				}
 				for _, a := range args {
-					if expr.Equal(o.Expr, a) || expr.Equal(o.Expr, expr.AsWritten(a)) {
+					if expr.Equal(o.Expr, a) || expr.Equal(o.Expr, expr.StripImplicitCasts(a)) {
 						if found, order[k].Expr = true, a; o.Using != 0 {
 							order[k].Expr = byBytes(a)
 						} else if labeled != nil {

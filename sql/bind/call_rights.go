@@ -18,7 +18,7 @@ func (ac *accessTracker) calls(fn *function.Func) error {
 	case system.GrantsOn(ac.Catalog, desc.ID{Class: desc.ClassProc, OID: fn.OID}) == nil && !fn.Definer: // the main database of a branch may have grants
 	case ac.needs.query:
 		ac.needs.list = append(ac.needs.list, &logical.Need{Function: fn.OID, As: ac.caller, Privilege: desc.Execute, Inner: true})
-	case ac.Inline && !ac.AskLater:
+	case ac.Inline && !ac.DeferExecuteChecks:
 		return ac.CheckExecute(fn)
 	}
 	return nil

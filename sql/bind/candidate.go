@@ -62,7 +62,7 @@ func (rs *overloadResolver) best(list []candidate, actual []*types.Type) *candid
 			input[i] = t
 			unknowns++
 		} else {
-			input[i] = t.Undomained()
+			input[i] = t.BaseType()
 		}
 	}
 	at := func(c *candidate, i int) *types.Type { // the type that actual argument i becomes

@@ -42,7 +42,7 @@ const toMultirange types.OID = 4298
 
 // findPath looks for a cast from source to target that the context allows.
 func (rs *overloadResolver) findPath(source, target *types.Type, context types.CastContext) (path, *function.Func) {
-	source, target = source.Undomained(), target.Undomained()
+	source, target = source.BaseType(), target.BaseType()
 	if source == target {
 		return relabel, nil
 	}
@@ -107,7 +107,7 @@ func (rs *overloadResolver) descends(source, target *types.Type) bool {
 
 // ancestorRow gives a row the columns of a table above its own.
 func ancestorRow(e expr.Expr, target *types.Type, form expr.Form) expr.Expr {
-	source := e.Type().Undomained()
+	source := e.Type().BaseType()
 	out := &expr.Row{Typing: expr.Of(target), Form: form, Of: e}
 	row, whole := e.(*expr.Row)
 	if whole && !row.Whole { // a whole-row reference is stored and shown as one
@@ -142,7 +142,7 @@ func (rs *overloadResolver) CanCoerce(source, target *types.Type, context types.
 	switch {
 	case source == target, sameRow(source, target), target == types.Any, source == types.Unknown, target.Polymorphic():
 		return true
-	case source == types.Record && target.Undomained().Kind == types.Composite, source.Kind == types.Composite && target == types.Record:
+	case source == types.Record && target.BaseType().Kind == types.Composite, source.Kind == types.Composite && target == types.Record:
 		return true
 	}
 	p, _ := rs.findPath(source, target, context)
@@ -194,7 +194,7 @@ func (co *coercer) convert(e expr.Expr, target *types.Type, mod int32, context t
 	if (target == types.Any || target.Polymorphic()) && !(source == types.Unknown && particular[target.OID]) {
 		// The value stays as it is; a domain over an array is seen as its array.
 		if (target == types.AnyArray || target == types.AnyCompatibleArray) && source.Kind == types.Domain {
-			return &expr.Cast{Typing: expr.Of(source.Undomained()), Arg: e, Method: expr.Relabel, Form: expr.Implied}, nil
+			return &expr.Cast{Typing: expr.Of(source.BaseType()), Arg: e, Method: expr.Relabel, Form: expr.Implied}, nil
 		}
 		return e, nil
 	}
@@ -251,7 +251,7 @@ func (co *coercer) convert(e expr.Expr, target *types.Type, mod int32, context t
 	p, fn := co.findPath(source, target, context)
 	switch p {
 	case relabel:
-		if source.Kind == types.Domain && source.Undomained() == target {
+		if source.Kind == types.Domain && source.BaseType() == target {
 			return &expr.Cast{Typing: typing, Arg: e, Method: expr.Relabel, Explicit: context == types.Explicit, Form: formOf(context)}, nil
 		}
 		if target == types.Record {
@@ -263,9 +263,9 @@ func (co *coercer) convert(e expr.Expr, target *types.Type, mod int32, context t
 	case byIO:
 		return &expr.Cast{Typing: typing, Arg: e, Method: expr.ByIO, Explicit: context == types.Explicit, Form: formOf(context)}, nil
 	case byField:
-		return ancestorRow(e, target.Undomained(), formOf(context)), nil
+		return ancestorRow(e, target.BaseType(), formOf(context)), nil
 	case byElement:
-		value := &expr.CaseValue{Typing: expr.Of(source.Undomained().Elem)}
+		value := &expr.CaseValue{Typing: expr.Of(source.BaseType().Elem)}
 		elem, err := co.Coerce(value, target.Elem, mod, context, location)
 		if err != nil {
 			return nil, err
@@ -470,7 +470,7 @@ func (rs *overloadResolver) commonType(list []expr.Expr, what string, locations 
 			best = t
 			continue
 		}
-		root, old := t.Undomained(), best.Undomained()
+		root, old := t.BaseType(), best.BaseType()
 		switch {
 		case best == t:
 		case root.Category != old.Category:
@@ -491,7 +491,7 @@ func (rs *overloadResolver) commonType(list []expr.Expr, what string, locations 
 	}
 	for _, e := range list {
 		if e.Type() != best { // a domain only where all are of it
-			return best.Undomained(), nil
+			return best.BaseType(), nil
 		}
 	}
 	return best, nil

@@ -126,7 +126,7 @@ func (b *Binder) wholeRow(s *scope, parts []string, location int32) (expr.Expr, 
 // itself for a function that returns a scalar, a record else.
 func (ct *columnTable) rowOf(s, level *scope, item *source, location int32) (expr.Expr, error) {
 	if f, ok := item.item.(*logical.FunctionRef); ok && len(f.Calls) == 1 && f.Calls[0].Columns == 1 && !f.Ordinality {
-		if e := f.Calls[0].Expr; e.Type().Undomained().Kind != types.Composite && e.Type() != types.Record {
+		if e := f.Calls[0].Expr; e.Type().BaseType().Kind != types.Composite && e.Type() != types.Record {
 			return ct.columnExpr(level, s, item, &item.cols[0]), nil
 		}
 	}
@@ -162,7 +162,7 @@ func (ct *columnTable) rowOf(s, level *scope, item *source, location int32) (exp
 			r.Typing = expr.Of(f.Row)
 		}
 	case *logical.FunctionRef:
-		if t := f.Calls[0].Expr.Type(); len(f.Calls) == 1 && !f.Ordinality && t.Undomained().Kind == types.Composite {
+		if t := f.Calls[0].Expr.Type(); len(f.Calls) == 1 && !f.Ordinality && t.BaseType().Kind == types.Composite {
 			r.Typing = expr.Of(t)
 		}
 	}
@@ -207,7 +207,7 @@ func (ct *columnTable) markOf(s, level *scope, item *source) expr.Expr {
 }
 
 func (b *Binder) fieldOf(e expr.Expr, name string, location int32) (expr.Expr, error) {
-	t := e.Type().Undomained()
+	t := e.Type().BaseType()
 	whole, _ := e.(*expr.Row)
 	if whole != nil && whole.Whole { // of a table: it is the column
 		if i := slices.Index(whole.Names, name); i >= 0 {

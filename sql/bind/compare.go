@@ -264,7 +264,7 @@ func (b *Binder) between(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if expr.Heavier(value, mostTwice) {
+	if expr.HasMoreNodes(value, mostTwice) {
 		return nil, pgerr.TooDeep()
 	}
 	bounds, err := b.exprs(s, n.Rexpr.GetList().Items)
@@ -438,7 +438,7 @@ func (b *Binder) anyAll(s *scope, n *pg.A_Expr, all bool) (expr.Expr, error) {
 func (b *Binder) arrayTest(s *scope, name string, fixed *function.Operator, left, right expr.Expr, all bool, location int32) (expr.Expr, error) {
 	what := "op ANY/ALL (array) requires array on right side"
 	elem := types.Unknown
-	if t := right.Type().Undomained(); t != types.Unknown {
+	if t := right.Type().BaseType(); t != types.Unknown {
 		if t.Elem == nil || !(t.IsArray() || t.IsVector()) {
 			return nil, b.Errorf(location, pgerr.WrongObjectType, "%s", what)
 		}

@@ -37,7 +37,7 @@ func (b *Binder) comparisonFunction(c *desc.OperatorClass, t types.OID) types.OI
 
 // ownComparison returns the comparison function of a type's default class, or 0 if that has a built-in order.
 func (b *Binder) ownComparison(t *types.Type) types.OID {
-	t = t.Undomained()
+	t = t.BaseType()
 	borrowsClass := t.IsArray() || t.Subtype != nil || t == types.Varchar || t == types.Cidr
 	if t == types.Record || t.OID < desc.FirstUser && !borrowsClass && keycodec.Supported(t) == nil {
 		return 0
@@ -48,7 +48,7 @@ func (b *Binder) ownComparison(t *types.Type) types.OID {
 // inexactKey returns the comparison function of an extension's type that no key can follow, since it is not transitive, or else 0.
 // No operator of such a type claims to compare keys. Indexes store the keys all the same, but sorts and groups call the function.
 func (b *Binder) inexactKey(t *types.Type) types.OID {
-	if t = t.Undomained(); t.Root().Form == nil || t.Root().Form.Key == nil {
+	if t = t.BaseType(); t.Root().Form == nil || t.Root().Form.Key == nil {
 		return 0
 	}
 	c := system.OwnDefault(b.Catalog, "btree", t)
@@ -81,7 +81,7 @@ func (b *Binder) ComparesByClass(t *types.Type) bool {
 
 // PartsCompareByClass reports whether the exception applies to the elements or fields of a type.
 func (b *Binder) PartsCompareByClass(t *types.Type) bool {
-	switch t = t.Undomained(); {
+	switch t = t.BaseType(); {
 	case t == types.Record:
 		return len(b.classes()) > 0
 	case t.IsArray():
@@ -123,7 +123,7 @@ func (b *Binder) orderOf(t *types.Type, compare types.OID) *sortlabel.Order {
 	if b.classOrders[key] == nil && compare == 0 {
 		b.classOrders[key] = sortlabel.New(t, b.classes())
 	} else if b.classOrders[key] == nil {
-		b.classOrders[key] = sortlabel.New(t, function.Classes{t.Undomained().OID: compare})
+		b.classOrders[key] = sortlabel.New(t, function.Classes{t.BaseType().OID: compare})
 	}
 	return b.classOrders[key]
 }
@@ -178,7 +178,7 @@ func (b *Binder) applyClasses(call *expr.Call) error {
 
 // checkExtreme refuses min and max of arrays and rows to whose parts the exception applies.
 func (b *Binder) checkExtreme(f *function.Func, args []expr.Expr) error {
-	if f.Kind == function.Aggregate && f.Own() && (f.Name == "min" || f.Name == "max") && b.partsByClass(args[0]) {
+	if f.Kind == function.Aggregate && f.IsBuiltin() && (f.Name == "min" || f.Name == "max") && b.partsByClass(args[0]) {
 		return b.refuseExecution(b.ErrByClass(f.Name+"()", args[0].Type()).WithHint("Use ORDER BY and LIMIT."))
 	}
 	return nil

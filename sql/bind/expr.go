@@ -23,7 +23,7 @@ func (b *Binder) expr(s *scope, node *pg.Node) (expr.Expr, error) {
 		return nil, pgerr.Internal("empty expression")
 	}
 	if b.expressions++; b.expressions%64 == 0 {
-		if err := b.goesOn(); err != nil {
+		if err := b.checkInterrupt(); err != nil {
 			return nil, err
 		}
 	}
@@ -104,7 +104,7 @@ func (b *Binder) exprNode(s *scope, node *pg.Node) (expr.Expr, error) {
 		if arg, err = b.ResolveUnknown(arg); err != nil {
 			return nil, err
 		}
-		row := arg.Type() == types.Record || arg.Type().Undomained().Kind == types.Composite
+		row := arg.Type() == types.Record || arg.Type().BaseType().Kind == types.Composite
 		return &expr.IsNull{Typing: expr.Bool(), Arg: arg, Not: n.NullTest.Nulltesttype == pg.NullTestType_IS_NOT_NULL, Row: row}, nil
 	case *pg.Node_BooleanTest:
 		return b.booleanTest(s, n.BooleanTest)
@@ -239,8 +239,8 @@ func (b *Binder) typeCast(s *scope, n *pg.TypeCast) (expr.Expr, error) {
 		return nil, err
 	}
 	var e expr.Expr
-	if a := n.Arg.GetAArrayExpr(); a != nil && t.Undomained().IsArray() {
-		e, err = b.arrayExpr(s, a, t.Undomained(), mod)
+	if a := n.Arg.GetAArrayExpr(); a != nil && t.BaseType().IsArray() {
+		e, err = b.arrayExpr(s, a, t.BaseType(), mod)
 	} else {
 		e, err = b.expr(s, n.Arg)
 	}

@@ -181,7 +181,7 @@ func (b *Binder) functionColumns(s *scope, e expr.Expr, name string, ref *logica
 	t := e.Type()
 	if len(coldefs) > 0 {
 		text := ""
-		if call, ok := e.(*expr.Call); t.Undomained().Kind == types.Composite {
+		if call, ok := e.(*expr.Call); t.BaseType().Kind == types.Composite {
 			text = "a column definition list is redundant for a function returning a named composite type"
 		} else if t != types.Record {
 			text = "a column definition list is only allowed for functions returning \"record\""
@@ -215,9 +215,9 @@ func (b *Binder) functionColumns(s *scope, e expr.Expr, name string, ref *logica
 			return []logical.Col{{Name: out[0].Name, Type: t, Mod: e.Mod(), Collation: e.Collation()}}, false, nil
 		}
 	}
-	if t.Undomained().Kind == types.Composite {
+	if t.BaseType().Kind == types.Composite {
 		var cols []logical.Col
-		for _, f := range t.Undomained().Fields {
+		for _, f := range t.BaseType().Fields {
 			cols = append(cols, logical.Col{Name: f.Name, Type: f.Type, Mod: f.Mod, Collation: f.Collation()})
 		}
 		return cols, false, nil

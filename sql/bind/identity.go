@@ -21,7 +21,7 @@ func (b *Binder) sharedIdentity(rel *desc.Relation, n int16) *desc.Column {
 		return shared
 	}
 	// In PostgreSQL 15 the default is null. That is an error unless a trigger replaces it, and such a trigger must still see the null.
-	for _, member := range rel.Family(b.Catalog) {
+	for _, member := range rel.InheritanceTree(b.Catalog) {
 		for _, oid := range member.Triggers {
 			if b.Catalog.Get(desc.ClassTrigger, oid).(*desc.TriggerDef).On(desc.Before | desc.ForRow | desc.OnInsert) {
 				return nil

@@ -47,7 +47,7 @@ func (b *Binder) inlined(s *scope, c *expr.Call) expr.Expr {
 		return nil
 	}
 	e := q.Targets[0].Expr
-	if expr.Heavier(e, mostInlined) || e.Type() != c.T || expr.HasSubquery(e) || !steadyAs(e, f.Volatility, r.values...) || f.Strict && !strict(e, r.values) {
+	if expr.HasMoreNodes(e, mostInlined) || e.Type() != c.T || expr.HasSubquery(e) || !steadyAs(e, f.Volatility, r.values...) || f.Strict && !strict(e, r.values) {
 		return nil
 	}
 	for i, a := range c.Args {
@@ -179,7 +179,7 @@ func steadyAs(e expr.Expr, v function.Volatility, but ...expr.Expr) bool {
 		if slices.Contains(but, e) {
 			return false
 		}
-		ok = ok && !expr.CallsItself(e, func(f *function.Func) bool {
+		ok = ok && !expr.NodeCalls(e, func(f *function.Func) bool {
 			return f.Volatility == function.Volatile && v != function.Volatile || f.Volatility == function.Stable && v == function.Immutable
 		})
 		return ok

@@ -169,7 +169,7 @@ func (b *Binder) insertColumns(rel *desc.Relation, n *pg.InsertStmt) ([]int16, [
 	}
 	if len(n.Cols) == 0 {
 		rows := n.SelectStmt.GetSelectStmt().GetValuesLists()
-		dumped := len(rows) > 0 && len(rows[0].GetList().GetItems()) == rel.Live() // pg_dump --inserts lists shadow columns too
+		dumped := len(rows) > 0 && len(rows[0].GetList().GetItems()) == rel.LiveColumnCount() // pg_dump --inserts lists shadow columns too
 		for i := range rel.Columns {
 			if c := &rel.Columns[i]; c.InRowType() || dumped && !c.Dropped {
 				columns, where = append(columns, int16(i+1)), append(where, -1)

@@ -24,7 +24,7 @@ func isJSONType(t *types.Type) bool     { return t == types.JSON || t == types.J
 
 // holdsJSON reports whether values of a type can be read as JSON documents.
 func holdsJSON(t *types.Type) bool {
-	t = t.Undomained()
+	t = t.BaseType()
 	return isJSONType(t) || t == types.Bytea || t.Category == 'S'
 }
 
@@ -164,7 +164,7 @@ func (b *Binder) jsonConstructor(x *expr.JSON, args []jsonArg, out *pg.JsonOutpu
 	case !holdsJSON(x.T):
 		return nil, b.Errorf(out.TypeName.Location, pgerr.CannotCoerce, "cannot cast type json to %s", b.FormatType(x.T))
 	}
-	x.Stable = slices.ContainsFunc(x.Args, func(e expr.Expr) bool { return !b.immutableFunc(e.Type().Undomained().Output) })
+	x.Stable = slices.ContainsFunc(x.Args, func(e expr.Expr) bool { return !b.immutableFunc(e.Type().BaseType().Output) })
 	return x, nil
 }
 

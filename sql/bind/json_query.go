@@ -101,7 +101,7 @@ func mutablePath(x *expr.JSON) bool {
 	}
 	zoned := map[string]bool{}
 	for i, name := range slices.Backward(x.Names) {
-		if t := x.Args[2+i].Type().Undomained(); t.Category == 'D' {
+		if t := x.Args[2+i].Type().BaseType(); t.Category == 'D' {
 			zoned[name] = t.OID == types.OIDTimestamptz || t.OID == types.OIDTimetz
 		}
 	}

@@ -124,7 +124,7 @@ func (t *jsonTableBinder) column(c *pg.JsonTableColumn) (*expr.JSON, error) {
 	}
 	f := &pg.JsonFuncExpr{Op: pg.JsonExprOp_JSON_VALUE_OP, ColumnName: c.Name, OnEmpty: c.OnEmpty, OnError: c.OnError, Wrapper: c.Wrapper,
 		Quotes: c.Quotes, Location: c.Location, Output: &pg.JsonOutput{TypeName: c.TypeName, Returning: &pg.JsonReturning{Format: c.Format}}}
-	switch typ = typ.Undomained(); {
+	switch typ = typ.BaseType(); {
 	case c.Coltype == pg.JsonTableColumnType_JTC_EXISTS:
 		f.Op = pg.JsonExprOp_JSON_EXISTS_OP
 	case hasFormat(c.Format), isJSONType(typ), typ.IsArray(), typ.Kind == types.Composite,

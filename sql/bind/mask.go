@@ -21,7 +21,7 @@ import (
 
 // masksOf returns the masks that apply to a relation here: those of the role that runs the statement, or of the view's owner.
 func (b *Binder) masksOf(rel *desc.Relation) mask.Rules {
-	if !b.Inline || b.Own || b.Masking == nil || rel.OID < desc.FirstUser {
+	if !b.Inline || b.Internal || b.Masking == nil || rel.OID < desc.FirstUser {
 		return nil
 	}
 	p := b.Masking.MaskPolicy(b.Catalog)

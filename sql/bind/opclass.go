@@ -50,7 +50,7 @@ func (ns *namespace) LookupOperatorFamily(kind pg.ObjectType, method string, par
 				return &desc.OperatorFamily{OID: oid, Name: name, Method: method}, nil
 			}
 		}
-		switch o := ns.Catalog.Find(desc.MethodsOwn(class, method, schema, name)).(type) {
+		switch o := ns.Catalog.Find(desc.OpClassLookup(class, method, schema, name)).(type) {
 		case *desc.OperatorClass:
 			return &o.OperatorFamily, nil
 		case *desc.OperatorFamily:
@@ -63,7 +63,7 @@ func (ns *namespace) LookupOperatorFamily(kind pg.ObjectType, method string, par
 // SetOperatorClass assigns a user-defined operator class to an index key.
 func (rs *overloadResolver) SetOperatorClass(k *desc.IndexKey, c *desc.OperatorClass) error {
 	t, input := rs.Catalog.Type(k.Type), rs.Catalog.Type(c.Input)
-	if !rs.BinaryCoercible(t, input) || input == types.AnyEnum && t.Undomained().Kind != types.Enum {
+	if !rs.BinaryCoercible(t, input) || input == types.AnyEnum && t.BaseType().Kind != types.Enum {
 		return pgerr.Newf(pgerr.DatatypeMismatch, "operator class \"%s\" does not accept data type %s", c.Name, rs.FormatType(t))
 	}
 	name := c.Name
@@ -197,5 +197,5 @@ func (rs *overloadResolver) sameOperator(x, y types.OID) bool {
 
 // OrdersAsType reports whether c is the default operator class of t, an extension's type, and sorts as the type's Form does.
 func (rs *overloadResolver) OrdersAsType(c *desc.OperatorClass, t *types.Type) bool {
-	return c.Default && c.Input == t.Undomained().OID && rs.formed(c)
+	return c.Default && c.Input == t.BaseType().OID && rs.formed(c)
 }

@@ -76,8 +76,8 @@ func (ns *namespace) operatorsExcept(name string, skip func(*function.Operator) 
 // ResolveOperator chooses the operator for two operands; left is nil for a prefix
 // operator.
 func (rs *overloadResolver) ResolveOperator(name string, left, right *types.Type, location int32) (*function.Operator, error) {
-	if rs.Own && left != nil && left.Undomained().Like != nil && strings.HasPrefix(name, "pg_catalog.") {
-		return rs.classOperator(bareOperator(name), left.Undomained())
+	if rs.Internal && left != nil && left.BaseType().Like != nil && strings.HasPrefix(name, "pg_catalog.") {
+		return rs.classOperator(bareOperator(name), left.BaseType())
 	}
 	if rs.guarded() {
 		return rs.chooseTrustedOperator(name, left, right, location)
@@ -87,8 +87,8 @@ func (rs *overloadResolver) ResolveOperator(name string, left, right *types.Type
 
 // ownOperator returns the operator by which a type is sorted or grouped, regardless of the search path.
 func (rs *overloadResolver) ownOperator(name string, t *types.Type, location int32) (*function.Operator, error) {
-	if t.Undomained().Like != nil {
-		return rs.classOperator(name, t.Undomained())
+	if t.BaseType().Like != nil {
+		return rs.classOperator(name, t.BaseType())
 	}
 	return rs.chooseOperator(rs.Functions.OperatorsNamed(name), name, t, t, location)
 }
@@ -115,7 +115,7 @@ func (rs *overloadResolver) chooseOperator(all []*function.Operator, name string
 		return op, nil
 	}
 	if left != nil && (l.Kind == types.Domain || r.Kind == types.Domain) && (left == types.Unknown || right == types.Unknown) {
-		if op := exact(l.Undomained(), r.Undomained()); op != nil {
+		if op := exact(l.BaseType(), r.BaseType()); op != nil {
 			return op, nil
 		}
 	}

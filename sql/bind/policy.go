@@ -135,7 +135,7 @@ func (b *Binder) secured(rel *desc.Relation, writes bool) (bool, error) {
 	if !privilege.Secured(b.Catalog, b.User, rel, b.Unforced) && !(writes && privilege.SecuredInternal(b.Catalog, b.User, rel)) {
 		return false, nil
 	}
-	if b.Unsecured {
+	if b.RowSecurityOff {
 		e := pgerr.Newf(pgerr.InsufficientPrivilege, "query would be affected by row-level security policy for table \"%s\"", rel.Name)
 		if privilege.Inherits(b.Catalog, b.User, rel.Owner) {
 			e.WithHint("To disable the policy for the table's owner, use ALTER TABLE NO FORCE ROW LEVEL SECURITY.")

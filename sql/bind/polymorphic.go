@@ -47,13 +47,13 @@ func (rs *overloadResolver) family(declared, actual []*types.Type) (*family, err
 			if !isArray(t) {
 				return nil, rs.isNo(d, "an array", t)
 			}
-			compatible = append(compatible, t.Undomained().Elem)
+			compatible = append(compatible, t.BaseType().Elem)
 			continue
 		default:
 			continue
 		}
 		if seen != &f.elem {
-			t = t.Undomained()
+			t = t.BaseType()
 		}
 		if *seen != nil && *seen != t {
 			return nil, pgerr.Newf(pgerr.DatatypeMismatch, "arguments declared \"%s\" are not all alike", name).
@@ -100,7 +100,7 @@ func (rs *overloadResolver) family(declared, actual []*types.Type) (*family, err
 }
 
 // isArray reports whether a type, under its domains, is an array, int2vector or oidvector.
-func isArray(t *types.Type) bool { return t.Undomained().IsArray() || t.Undomained().IsVector() }
+func isArray(t *types.Type) bool { return t.BaseType().IsArray() || t.BaseType().IsVector() }
 
 // isNo returns the error for an argument that does not match its polymorphic parameter.
 func (rs *overloadResolver) isNo(declared *types.Type, what string, t *types.Type) error {
@@ -131,7 +131,7 @@ func (rs *overloadResolver) spans(span, multi **types.Type, anyRange, anyMultira
 // commonOf is the type that anycompatible arguments become, nil if there is none.
 func (rs *overloadResolver) commonOf(list []*types.Type) *types.Type {
 	category := func(t *types.Type) byte {
-		if t = t.Undomained(); t.IsArray() {
+		if t = t.BaseType(); t.IsArray() {
 			return 'A' // record[] too
 		}
 		return t.Category
@@ -144,7 +144,7 @@ func (rs *overloadResolver) commonOf(list []*types.Type) *types.Type {
 		case t == common:
 		case category(t) != category(common):
 			return nil
-		case !common.Undomained().Preferred && rs.CanCoerce(common, t, types.Implicit) && !rs.CanCoerce(t, common, types.Implicit):
+		case !common.BaseType().Preferred && rs.CanCoerce(common, t, types.Implicit) && !rs.CanCoerce(t, common, types.Implicit):
 			common = t
 		}
 	}

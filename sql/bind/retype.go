@@ -104,7 +104,7 @@ func (b *Binder) DefaultAs(col *desc.Column, to *types.Type, mod int32) (stored 
 	if err != nil {
 		return "", err
 	}
-	for under := expr.UnderImplied(old); under != nil; under = expr.UnderImplied(old) {
+	for under := expr.ImplicitCastArg(old); under != nil; under = expr.ImplicitCastArg(old) {
 		old = under
 	}
 	if !b.CanCoerce(old.Type(), to, types.Assignment) {

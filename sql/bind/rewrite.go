@@ -352,7 +352,7 @@ func (b *Binder) notification(n *desc.Notification) (*logical.Query, error) {
 func (b *Binder) ruling(rel *desc.Relation, text string) *Binder {
 	inner := b.fork()
 	inner.stored, inner.User, inner.sql = true, rel.Owner, text
-	inner.Own = false // also if the action of a foreign key has fired the rule
+	inner.Internal = false // also if the action of a foreign key has fired the rule
 	inner.viewDepth++
 	inner.params, inner.Infer, inner.Routine, inner.Variables = nil, false, nil, nil
 	return inner

@@ -256,7 +256,7 @@ func (b *Binder) RoutineOf(f *function.Func) (r *Routine, ok bool) {
 
 // complete gives a composite result its columns.
 func (r *Routine) complete() {
-	if t := r.Return.Undomained(); t.Kind == types.Composite {
+	if t := r.Return.BaseType(); t.Kind == types.Composite {
 		r.Columns = t.Fields
 	} else if t != types.Record {
 		r.Columns = nil
@@ -265,7 +265,7 @@ func (r *Routine) complete() {
 
 // RoutineFor is a function as a call site has it.
 func RoutineFor(c *function.Call) *Routine {
-	r := &Routine{Func: c.Func, Args: c.Args, Return: c.Return, Columns: c.Func.Results(), Collation: c.Given()}
+	r := &Routine{Func: c.Func, Args: c.Args, Return: c.Return, Columns: c.Func.Results(), Collation: c.InputCollation()}
 	for i, f := range r.Columns {
 		r.Columns[i].Under = ResultCollation(f.Type, r.Collation)
 	}

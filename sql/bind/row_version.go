@@ -77,7 +77,7 @@ func (b *Binder) versionSource(q *query, which int) (src *source, err error) {
 			return nil, err
 		}
 		if rel.Kind == desc.ViewKind || rel.OID < desc.FirstUser {
-			t.Cols = t.Cols[:rel.Live()]
+			t.Cols = t.Cols[:rel.LiveColumnCount()]
 		}
 		b.mentioned(rel, t.Cols, q.need)
 		version.Cols, src = t.Cols, &source{cols: t.Cols, item: t, named: true, reach: true}

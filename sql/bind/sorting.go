@@ -336,7 +336,7 @@ var unequal = []*types.Type{types.JSON, types.Jsonpath, types.XML, types.Point, 
 
 // madeOf reports whether a type is one of some, or has elements or fields that are.
 func madeOf(t *types.Type, some ...*types.Type) bool {
-	t = t.Undomained()
+	t = t.BaseType()
 	return slices.Contains(some, t) || t.IsArray() && madeOf(t.Elem, some...) ||
 		slices.ContainsFunc(t.Fields, func(f types.Field) bool { return madeOf(f.Type, some...) })
 }

@@ -68,7 +68,7 @@ func (b *Binder) StoreFunctionBody(f *desc.Function, node *pg.Node) error {
 		default:
 			return pgerr.Newf(pgerr.FeatureNotSupported, "%s is not yet supported in unquoted SQL function body", StatementName(n))
 		}
-		q, err := inner.Kept(n)
+		q, err := inner.QueryAsWritten(n)
 		if err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 
 // subscript binds a[i][j] or a[i:j].
 func (b *Binder) subscript(s *scope, e expr.Expr, subs []*pg.A_Indices, location int32) (expr.Expr, error) {
-	t := e.Type().Undomained()
+	t := e.Type().BaseType()
 	if t == types.JSONB {
 		return b.jsonSubscript(s, e, subs)
 	}
@@ -107,7 +107,7 @@ func (b *Binder) jsonSubscript(s *scope, e expr.Expr, subs []*pg.A_Indices) (exp
 
 // keySubscript binds h['key'] for the types of extensions.
 func (b *Binder) keySubscript(s *scope, e expr.Expr, subs []*pg.A_Indices) (expr.Expr, error) {
-	name, at := b.FormatType(e.Type().Undomained()), subs[0].Uidx
+	name, at := b.FormatType(e.Type().BaseType()), subs[0].Uidx
 	if at == nil {
 		at = subs[0].Lidx
 	}

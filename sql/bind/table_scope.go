@@ -147,10 +147,10 @@ func (b *Binder) immutable(s *scope, e expr.Expr) bool {
 	ok := true
 	expr.Walk(e, func(e expr.Expr) bool {
 		if n, is := e.(*expr.Cast); is && n.Method == expr.ByIO {
-			ok = ok && b.immutableFunc(n.Arg.Type().Undomained().Output) && b.immutableFunc(n.T.Undomained().Input)
+			ok = ok && b.immutableFunc(n.Arg.Type().BaseType().Output) && b.immutableFunc(n.T.BaseType().Input)
 			return ok
 		}
-		if !expr.CallsItself(e, func(f *function.Func) bool { return f.Volatility != function.Immutable }) {
+		if !expr.NodeCalls(e, func(f *function.Func) bool { return f.Volatility != function.Immutable }) {
 			return ok
 		}
 		c, is := e.(*expr.Call)

@@ -172,7 +172,7 @@ func (b *Binder) fieldsOf(e expr.Expr, location int32) ([]logical.Target, error)
 		}
 		return out, nil
 	}
-	t := e.Type().Undomained()
+	t := e.Type().BaseType()
 	if t.Kind != types.Composite {
 		if cols := b.recordColumns(e); t == types.Record && len(cols) > 0 {
 			var out []logical.Target

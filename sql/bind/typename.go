@@ -139,7 +139,7 @@ func (ns *namespace) LookupType(parts []string, location int32) (*types.Type, er
 
 // typmod turns (10, 2) into a type modifier.
 func (ns *namespace) typmod(t *types.Type, list []*pg.Node, location int32) (int32, error) {
-	if err := format.Modifiable(t); err != nil {
+	if err := format.CheckModifierAllowed(t); err != nil {
 		return 0, ns.At(err, location)
 	}
 	args := make([]string, len(list))

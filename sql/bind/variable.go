@@ -137,7 +137,7 @@ func (b *Binder) assigned(node *pg.Node, whole expr.Expr, path []*pg.Node, name 
 	return q, nil
 }
 
-func row(t *types.Type) bool { return t == types.Record || t.Undomained().Kind == types.Composite }
+func row(t *types.Type) bool { return t == types.Record || t.BaseType().Kind == types.Composite }
 
 // byText reports whether a value can be converted through its text, as PL/pgSQL does where there is no cast.
 func (b *Binder) byText(from, to *types.Type) bool {

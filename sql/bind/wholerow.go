@@ -59,7 +59,7 @@ func (co *coercer) rowByName(row *expr.Row, target *types.Type, form expr.Form) 
 	out := &expr.Row{Typing: expr.Of(target), Form: form, Of: row}
 	for _, f := range target.Fields {
 		var field expr.Expr = expr.NullConst(types.Unknown)
-		if at := fieldNamed(row.T.Undomained(), f.Name); at >= 0 && at < len(row.Fields) {
+		if at := fieldNamed(row.T.BaseType(), f.Name); at >= 0 && at < len(row.Fields) {
 			field = row.Fields[at]
 		}
 		field, err := co.Coerce(field, f.Type, f.Mod, types.Explicit, -1)

@@ -299,7 +299,7 @@ func (b *Binder) frame(s *scope, def *pg.WindowDef, spec *logical.WindowSpec) er
 
 // inRange finds the in_range function for a key and an offset type.
 func (rs *overloadResolver) inRange(key, offset *types.Type, where int32) (*function.Func, *types.Type, error) {
-	if key = key.Undomained(); key == types.Varchar {
+	if key = key.BaseType(); key == types.Varchar {
 		key = types.Text
 	}
 	var any, exact, preferred *function.Func

@@ -127,7 +127,7 @@ func (p *printer) expr(e expr.Expr, implicit bool) {
 	case *expr.IsNull:
 		p.open()
 		p.within(n.Arg, n, true)
-		switch t := n.Arg.Type().Undomained(); {
+		switch t := n.Arg.Type().BaseType(); {
 		case !n.Row && (t == types.Record || t.Kind == types.Composite): // IS NULL would test the fields
 			p.write(map[bool]string{true: " IS", false: " IS NOT"}[n.Not], " DISTINCT FROM NULL")
 		case n.Not:
@@ -448,7 +448,7 @@ func (p *printer) row(n *expr.Row) {
 		}
 		return
 	}
-	if !n.Whole && n.Of != nil && n.Of.Type().Undomained().Kind == types.Composite { // a row that is brought to the type of a table above its own
+	if !n.Whole && n.Of != nil && n.Of.Type().BaseType().Kind == types.Composite { // a row that is brought to the type of a table above its own
 		if !p.stored() {
 			p.castTo(n.Of, n, n.T, -1)
 			return

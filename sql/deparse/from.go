@@ -58,7 +58,7 @@ func (p *printer) nameItem(f logical.FromItem) {
 	case *logical.FunctionRef:
 		at := 0
 		for i := range n.Calls { // rows of a relation depend on its columns
-			if t := n.Calls[i].Expr.Type().Undomained(); t.Rel >= desc.FirstUser {
+			if t := n.Calls[i].Expr.Type().BaseType(); t.Rel >= desc.FirstUser {
 				for k, number := range n.Calls[i].Numbers() {
 					p.sources[n.Cols[at+k].ID] = desc.ID{Class: desc.ClassRelation, OID: t.Rel, Sub: number}
 				}
@@ -350,7 +350,7 @@ func (p *printer) relation(f logical.FromItem, rel *desc.Relation, cols []logica
 
 func notUnnest(c logical.FunctionCall) bool {
 	call, ok := c.Expr.(*expr.Call)
-	return !ok || call.Func.Name != "unnest" || !call.Func.Own() || len(call.Args) != 1 || c.Defined
+	return !ok || call.Func.Name != "unnest" || !call.Func.IsBuiltin() || len(call.Args) != 1 || c.Defined
 }
 
 // numberedNames lists the columns of functions in stored form, by position. WITH ORDINALITY counts as the column of an extra

@@ -126,7 +126,7 @@ func (p *printer) with(q *logical.Query) {
 }
 
 // trail prints SEARCH and CYCLE.
-func (p *printer) trail(t *logical.Trail) {
+func (p *printer) trail(t *logical.SearchCycleColumns) {
 	if t == nil {
 		return
 	}
@@ -320,10 +320,10 @@ func (p *printer) target(t logical.Target, n int, columns []string, named, side 
 // withoutImplied takes the implied casts off an expression.
 func (p *printer) withoutImplied(e expr.Expr) expr.Expr {
 	for {
-		if _, merged := p.merged[e]; merged || expr.UnderImplied(e) == nil {
+		if _, merged := p.merged[e]; merged || expr.ImplicitCastArg(e) == nil {
 			return e
 		}
-		e = expr.UnderImplied(e)
+		e = expr.ImplicitCastArg(e)
 	}
 }
 

@@ -52,7 +52,7 @@ func (s *minMax) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 				continue
 			}
 			if s.undecided {
-				sel, failed = sel[:at], &vector.RowError{Row: k, Err: function.Undecided(function.Comparison)}
+				sel, failed = sel[:at], &vector.RowError{Row: k, Err: function.IndeterminateCollationError(function.Comparison)}
 				break
 			}
 			if c := s.less(v, k, &s.out, k); c < 0 && !s.greater || c > 0 && s.greater {
@@ -233,7 +233,7 @@ func (c *compiler) anyAll(n *expr.AnyAll) (step, error) {
 	_, s.plain = element.(*caseValue)
 	if f := n.Call.Func; f.Equality && !n.All || f.Inequality && n.All {
 		if _, plain := n.Call.Args[1].(*expr.CaseValue); plain {
-			s.under = n.Call.Under()
+			s.under = n.Call.InputCollation()
 			s.equal = equalizer(n.Call.Args[0].Type(), s.elem, s.under)
 		}
 	}

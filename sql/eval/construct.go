@@ -598,9 +598,9 @@ func (s *cast) print(v *vector.Vector, i int) (err error) {
 		return err
 	}
 	env, _ := s.env.detached()
-	v = v.Held(i)
+	v = v.CopyRow(i)
 	var text []byte
-	gone, err := s.env.Leave(func() (err error) {
+	gone, err := s.env.RunAbandonable(func() (err error) {
 		text, err = format.Text(nil, env.Format, v, i)
 		return err
 	})
@@ -618,7 +618,7 @@ func (s *cast) parse(text string, i int) error {
 	env, _ := s.env.detached()
 	out := s.out
 	s.out = vector.Vector{}
-	gone, err := s.env.Leave(func() error { return format.ParseText(env.Format, s.t, s.mod, text, &out, i) })
+	gone, err := s.env.RunAbandonable(func() error { return format.ParseText(env.Format, s.t, s.mod, text, &out, i) })
 	if !gone {
 		s.out = out
 	}

@@ -153,7 +153,7 @@ func (c *compiler) whole(e expr.Expr) (*Eval, error) {
 		out.allocateFrom(c.env.Batches)
 	}
 	if Volatile(e) {
-		out.volatile, out.acts = !alone(e), expr.Calls(e, (*function.Func).Acts)
+		out.volatile, out.acts = !alone(e), expr.Calls(e, (*function.Func).HasSideEffects)
 	}
 	if c.makesStrings && len(c.subqueries) > 0 { // a step that stops early has its operands evaluated again
 		out.volatile = out.volatile || logical.EffectsOf(e) != 0 || slices.ContainsFunc(c.subqueries, func(s *subquery) bool { return s.n.Assigned })
@@ -567,7 +567,7 @@ func (c *compiler) call(n *expr.Call) (step, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(args) == 1 && n.Func.Own() && c.env.uses(optimization.FusedCalls) {
+	if len(args) == 1 && n.Func.IsBuiltin() && c.env.uses(optimization.FusedCalls) {
 		if inner, ok := args[0].(*call); ok && inner.fn.Impl.Within[n.Func.Name] != nil {
 			fused := *inner.fn
 			fused.Impl, inner.fn = inner.fn.Impl.Within[n.Func.Name], &fused
@@ -588,8 +588,8 @@ func (c *compiler) callOn(n *expr.Call, args ...step) (step, error) {
 		}
 		return nil, pgerr.Unsupported("function %s", n.Func.Name)
 	}
-	s := &call{fn: readonly.Guard(n.Func.Under(n.Under()), c.env.Env), args: args, vals: make([]*vector.Vector, len(args)), env: c.env, stable: n.Func.Volatility != function.Volatile}
-	s.run = function.Call{Func: n.Func, Return: n.T, Mod: n.M, Collation: n.Under(), Variadic: n.Variadic, Implied: n.Form == expr.Implied, Columns: n.Columns, Env: c.env.Env}
+	s := &call{fn: readonly.Guard(n.Func.ForCollation(n.InputCollation()), c.env.Env), args: args, vals: make([]*vector.Vector, len(args)), env: c.env, stable: n.Func.Volatility != function.Volatile}
+	s.run = function.Call{Func: n.Func, Return: n.T, Mod: n.M, Collation: n.InputCollation(), Variadic: n.Variadic, Implied: n.Form == expr.Implied, Columns: n.Columns, Env: c.env.Env}
 	if s.expensive, s.makes = long(n.T), n.T.Phys == types.Bytes; n.Func.Classes != nil {
 		s.useClasses()
 	}
@@ -767,7 +767,7 @@ func (s *call) apply(sel []int32) (err error) {
 		return err
 	}
 	if s.makes && size >= budget.Large {
-		if err := s.run.Room(int64(size) * grows); err != nil {
+		if err := s.run.Reserve(int64(size) * grows); err != nil {
 			return err
 		}
 	}

@@ -21,11 +21,11 @@ type Support struct {
 // CompileSupport prepares calls of a support function, with one or two arguments, on values of a type.
 func CompileSupport(f *function.Func, of expr.Typing, env *Env) (*Support, error) {
 	call, layout := &expr.Call{Typing: expr.Of(types.Int4), Func: f}, Layout{}
-	of.T = of.T.Undomained() // a search value need not meet the domain's constraints
+	of.T = of.T.BaseType() // a search value need not meet the domain's constraints
 	for i := range f.Args {
 		layout[expr.ColumnID(i+1)] = i
 		arg := &expr.Column{Typing: of, ID: expr.ColumnID(i + 1)}
-		if f.Args[i].Undomained() != f.Args[i] {
+		if f.Args[i].BaseType() != f.Args[i] {
 			arg.T = f.Args[i]
 		}
 		call.Args = append(call.Args, arg)

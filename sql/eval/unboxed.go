@@ -181,13 +181,13 @@ func unboxedLength(arg step) Unboxed {
 }
 
 func (s *call) unboxed(args []step, depth int) Unboxed {
-	if s.fn.Own() && s.fn.Source == "textlen" {
+	if s.fn.IsBuiltin() && s.fn.Source == "textlen" {
 		return unboxedLength(args[0])
-	} else if outcomes := numericComparisons[s.fn.Source]; outcomes != nil && s.fn.Own() {
+	} else if outcomes := numericComparisons[s.fn.Source]; outcomes != nil && s.fn.IsBuiltin() {
 		return compareUnboxed(outcomes, args, depth)
 	}
 	op := s.fn.Impl.Whole
-	if op == nil && s.fn.Own() {
+	if op == nil && s.fn.IsBuiltin() {
 		op = wordKernels[s.fn.Source]
 	} else if len(args) != 2 {
 		return nil

@@ -40,7 +40,7 @@ func unboxedNumericOf(s step, depth int) unboxedNumeric {
 	case *caseStep:
 		return unboxedCase(s, depth, unboxedNumericOf)
 	case *call:
-		if s.fn.Own() {
+		if s.fn.IsBuiltin() {
 			return s.unboxedNumeric(depth)
 		}
 	}

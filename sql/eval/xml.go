@@ -98,7 +98,7 @@ func (s *markup) check(v *vector.Vector, i int, document, warns bool) error {
 	if !warns {
 		warn = nil
 	}
-	_, err := function.Apart(s.env.Env, v, i, func(v *vector.Vector, i int) (bool, error) {
+	_, err := function.AbandonableOnRow(s.env.Env, v, i, func(v *vector.Vector, i int) (bool, error) {
 		return true, xml.Check(v.String(i), document, warn)
 	})
 	return err

@@ -445,9 +445,9 @@ const (
 	MultiColumn // UPDATE … SET (a, b) = (SELECT …): a record
 )
 
-// Under returns the collation under which a call compares. Pattern operators such as ~<~ compare bytes, whatever the collation
+// InputCollation returns the collation under which a call compares. Pattern operators such as ~<~ compare bytes, whatever the collation
 // of their arguments.
-func (c *Call) Under() types.OID {
+func (c *Call) InputCollation() types.OID {
 	if c.Func != nil && c.Func.Bytewise {
 		return types.CCollation
 	}

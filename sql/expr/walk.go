@@ -36,8 +36,8 @@ func Walk(e Expr, fn func(Expr) bool) {
 	}
 }
 
-// Heavier reports whether e has more than most nodes. A shared subtree counts at each occurrence.
-func Heavier(e Expr, most int) bool {
+// HasMoreNodes reports whether e has more than most nodes. A shared subtree counts at each occurrence.
+func HasMoreNodes(e Expr, most int) bool {
 	Walk(e, func(Expr) bool {
 		most--
 		return most >= 0
@@ -62,14 +62,14 @@ func HasSubquery(e Expr) bool {
 func Calls(e Expr, fn func(*function.Func) bool) bool {
 	found := false
 	Walk(e, func(e Expr) bool {
-		found = found || CallsItself(e, fn)
+		found = found || NodeCalls(e, fn)
 		return !found
 	})
 	return found
 }
 
-// CallsItself is like Calls for a single node, without its operands.
-func CallsItself(e Expr, fn func(*function.Func) bool) bool {
+// NodeCalls is like Calls for a single node, without its operands.
+func NodeCalls(e Expr, fn func(*function.Func) bool) bool {
 	switch n := e.(type) {
 	case *Call:
 		return fn(n.Func)
@@ -407,8 +407,8 @@ func HasParam(e Expr) bool {
 	return found
 }
 
-// UnderImplied returns the argument of an implicit cast, and nil for any other expression.
-func UnderImplied(e Expr) Expr {
+// ImplicitCastArg returns the argument of an implicit cast, and nil for any other expression.
+func ImplicitCastArg(e Expr) Expr {
 	switch n := e.(type) {
 	case *Cast:
 		if n.Form == Implied {
@@ -422,10 +422,10 @@ func UnderImplied(e Expr) Expr {
 	return nil
 }
 
-// AsWritten strips the implicit casts around an expression.
-func AsWritten(e Expr) Expr {
-	for UnderImplied(e) != nil {
-		e = UnderImplied(e)
+// StripImplicitCasts strips the implicit casts around an expression.
+func StripImplicitCasts(e Expr) Expr {
+	for ImplicitCastArg(e) != nil {
+		e = ImplicitCastArg(e)
 	}
 	return e
 }

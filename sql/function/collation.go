@@ -12,19 +12,19 @@ import (
 // Comparison names the usual reason why a function needs a collation, for error messages.
 const Comparison = "string comparison"
 
-// Undecided returns the error for an operation that needs a collation, but has the indeterminate one (types.NoCollation).
-func Undecided(what string) error {
+// IndeterminateCollationError returns the error for an operation that needs a collation, but has the indeterminate one (types.NoCollation).
+func IndeterminateCollationError(what string) error {
 	return pgerr.Newf(pgerr.IndeterminateCollation, "could not determine which collation to use for %s", what).
 		WithHint("Use the COLLATE clause to set the collation explicitly.")
 }
 
-// Under returns the variant of f that runs under a collation. That variant raises an error if Impl.Exact is set and the
+// ForCollation returns the variant of f that runs under a collation. That variant raises an error if Impl.Exact is set and the
 // collation is nondeterministic, or if Impl.Collated is set and the collation is indeterminate.
-func (f *Func) Under(collation types.OID) *Func {
+func (f *Func) ForCollation(collation types.OID) *Func {
 	switch {
 	case f.Impl == nil:
 	case collation == types.NoCollation && f.Impl.Collated != "":
-		return f.failing(Undecided(f.Impl.Collated))
+		return f.failing(IndeterminateCollationError(f.Impl.Collated))
 	case f.Impl.Nondeterministic != nil && collate.Loose(uint32(collation)):
 		variant := *f
 		variant.Impl = f.Impl.Nondeterministic
@@ -46,8 +46,8 @@ func (f *Func) failing(err error) *Func {
 	return &r
 }
 
-// Given returns the input collation that a call passes to a user-defined function, or 0 if it has none.
-func (c *Call) Given() types.OID {
+// InputCollation returns the input collation that a call passes to a user-defined function, or 0 if it has none.
+func (c *Call) InputCollation() types.OID {
 	if c.Collation == types.NoCollation || !slices.ContainsFunc(c.Args, (*types.Type).Collatable) {
 		return 0
 	}

@@ -202,8 +202,8 @@ type Activity interface {
 	XID(assign bool) uint64
 	// NextXID returns the transaction ID that will be allocated next.
 	NextXID() uint64
-	// Fate implements pg_xact_status. It returns "" if the status is no longer known.
-	Fate(xid uint64) (string, error)
+	// TransactionStatus implements pg_xact_status. It returns "" if the status is no longer known.
+	TransactionStatus(xid uint64) (string, error)
 	StartTime() int64  // of the server, µs since 2000-01-01
 	ReloadTime() int64 // of the configuration
 	// Reload reloads the configuration. Each session applies it at its next statement.
@@ -214,11 +214,11 @@ type Activity interface {
 	ClientAddress() netip.AddrPort
 	ServerAddress() netip.AddrPort
 	BackendStart() int64
-	Isolated() bool // reports whether the node is a follower
+	IsFollower() bool // reports whether the node is a follower
 	Notify(channel, payload string) error
 	Export() (string, error) // exports the transaction's snapshot (pg_export_snapshot)
-	// Unheard returns the fraction of the notification queue that is in use.
-	Unheard() float64
+	// NotificationQueueUsage returns the fraction of the notification queue that is in use.
+	NotificationQueueUsage() float64
 }
 
 // State exposes the current state of the session and the server, for views such as pg_stat_activity, pg_locks, pg_settings and
@@ -230,8 +230,8 @@ type State interface {
 	// Counter returns the value of a pg_stat_get_* function, named without that prefix, for a relation or database. Times are
 	// in µs. ok is false if the counter is not maintained, or the event has not occurred yet.
 	Counter(name string, object types.OID) (n int64, ok bool)
-	// ForgetFigures discards the transaction's snapshot of the counters that it has read (pg_stat_clear_snapshot).
-	ForgetFigures()
+	// ClearStatsSnapshot discards the transaction's snapshot of the counters that it has read (pg_stat_clear_snapshot).
+	ClearStatsSnapshot()
 	// ResetCounters resets the statistics of a relation or, for 0, of the whole database.
 	ResetCounters(relation types.OID)
 	// ResetCalls resets the statistics of a function.

@@ -10,8 +10,8 @@ import (
 //go:embed facts/extension.tsv
 var extensionFacts string
 
-// Added describes a function that an extension creates. Source names its kernel.
-type Added struct {
+// ExtensionFunc describes a function that an extension creates. Source names its kernel.
+type ExtensionFunc struct {
 	Name        string
 	Set, Strict bool
 	Volatility  byte
@@ -24,13 +24,13 @@ type Added struct {
 }
 
 // ExtensionFunctions returns the functions of an extension in creation order.
-func ExtensionFunctions(extension string) []Added {
-	var list []Added
+func ExtensionFunctions(extension string) []ExtensionFunc {
+	var list []ExtensionFunc
 	for _, f := range types.Facts(extensionFacts) {
 		if f[0] != extension {
 			continue
 		}
-		a := Added{Name: f[1], Set: f[2] == "t", Volatility: f[3][0], Strict: f[4] == "t", Parallel: f[5][0], Return: types.FactOID(f[6]), Source: f[11]}
+		a := ExtensionFunc{Name: f[1], Set: f[2] == "t", Volatility: f[3][0], Strict: f[4] == "t", Parallel: f[5][0], Return: types.FactOID(f[6]), Source: f[11]}
 		args := f[7]
 		if f[8] != `\N` {
 			args, a.Modes = f[8], strings.ReplaceAll(f[9], " ", "")

@@ -99,9 +99,9 @@ func (f *Func) HasBody() bool {
 	return f.OID >= types.FirstUser && f.Library == "" && f.Language != internalLanguage
 }
 
-// Acts reports whether f may have side effects, or observe those of other calls. Some volatile functions, such as random, do
+// HasSideEffects reports whether f may have side effects, or observe those of other calls. Some volatile functions, such as random, do
 // neither: they only return a new value each time.
-func (f *Func) Acts() bool {
+func (f *Func) HasSideEffects() bool {
 	if f.Volatility != Volatile {
 		return false
 	}
@@ -152,11 +152,11 @@ type Impl struct {
 	CanRaise bool // Eval may return an error for some arguments
 	// Whole is an optional scalar fast path of Eval for two integers. It represents true as 1. Where Eval would fail, it
 	// returns ok = false. The caller must check that the result fits its type.
-	Whole  func(a, b int64) (result int64, ok bool)
-	Set    SetKernel
-	Agg    NewAggregator
-	Window NewWindower
-	Behind bool // Window needs neither the rows after the frame nor the size of the partition
+	Whole       func(a, b int64) (result int64, ok bool)
+	Set         SetKernel
+	Agg         NewAggregator
+	Window      NewWindower
+	NoLookahead bool // Window needs neither the rows after the frame nor the size of the partition
 	// Bookend is 1 if Agg returns its first argument from a row with the greatest second one that is not null, and -1 for the least.
 	Bookend int8
 	// Monotonic says that, called with two arguments, it never returns less for a greater second one, and null only for null.
@@ -234,8 +234,8 @@ var ErrAside = errors.New("the call is to be made aside")
 // asideBytes is the size from which a result counts as slow. Filling that much memory takes about ten milliseconds.
 const asideBytes = 32 << 20
 
-// Room reserves n bytes for a potentially large result. If it fails, the kernel must return its error.
-func (c *Call) Room(n int64) error {
+// Reserve reserves n bytes for a potentially large result. If it fails, the kernel must return its error.
+func (c *Call) Reserve(n int64) error {
 	if c.Watched && n >= asideBytes {
 		return ErrAside
 	}

@@ -65,7 +65,7 @@ func (r *Registry) NewerCast(source, target *types.Type) *Func {
 // HiddenBy reports whether f is a newer function over which one of the visible functions of its name may take precedence.
 func (f *Func) HiddenBy(visible []*Func) bool {
 	for _, other := range visible {
-		if f.Since != 0 && !other.Own() && !slices.Contains(visible, f) {
+		if f.Since != 0 && !other.IsBuiltin() && !slices.Contains(visible, f) {
 			return true
 		}
 	}

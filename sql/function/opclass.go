@@ -10,7 +10,7 @@ type Classes map[types.OID]types.OID
 
 // Function returns the comparison function for a type, or 0 if its built-in order applies.
 func (c Classes) Function(t *types.Type) types.OID {
-	t = t.Undomained()
+	t = t.BaseType()
 	if c[t.OID] == 0 && t.Kind == types.Enum {
 		return c[types.OIDAnyEnum]
 	}

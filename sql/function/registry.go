@@ -75,8 +75,8 @@ type Registry struct {
 	libraries map[string]func(symbol string) *Impl // of functions in LANGUAGE C
 	users     *users
 	recorder  catalog.RoutineRecorder // or nil
-	// Lately is package routine's cache of what it built from each database's last catalog.
-	Lately *sync.Map
+	// RoutineCache is package routine's cache of what it built from each database's last catalog.
+	RoutineCache *sync.Map
 }
 
 // Users has the user-defined functions, operators and casts of a database.
@@ -107,7 +107,7 @@ func New(tables ...Table) (*Registry, error) {
 			impls[key] = impl
 		}
 	}
-	r := &Registry{Lately: &sync.Map{}, funcs: map[types.OID]*Func{}, byName: map[string][]*Func{}, bySource: map[string]*Impl{},
+	r := &Registry{RoutineCache: &sync.Map{}, funcs: map[types.OID]*Func{}, byName: map[string][]*Func{}, bySource: map[string]*Impl{},
 		operators: map[types.OID]*Operator{}, opsByName: map[string][]*Operator{}}
 	used := map[string]bool{}
 	r.elsewhere = map[schemaName][]*Func{}
@@ -418,7 +418,7 @@ func readFunc(f []string) *Func {
 		fn.ArgNames = braced(f[17])
 	}
 	if f[19] != `\N` {
-		fn.Defaults = Commas(f[19], '\'')
+		fn.Defaults = SplitList(f[19], '\'')
 	}
 	return fn
 }
@@ -439,8 +439,8 @@ func braced(s string) []string {
 	return parts
 }
 
-// Commas splits a list at the commas that are outside brackets and quotes.
-func Commas(s string, quote rune) []string {
+// SplitList splits a list at the commas that are outside brackets and quotes.
+func SplitList(s string, quote rune) []string {
 	var parts []string
 	depth, start, quoted := 0, 0, false
 	for i, c := range s {

@@ -165,7 +165,7 @@ func (n Inspector) definition(class string, object types.OID, column int, pretty
 		if r, k := system.FindNotNull(snapshot, object); r != nil {
 			return d.notNull(r, k), true, nil
 		}
-		if r := snapshot.Holder(object); r != nil {
+		if r := snapshot.OwningRelation(object); r != nil {
 			return d.constraint(r, object)
 		}
 		if system.DomainNotNull(snapshot, object) != nil {
@@ -237,7 +237,7 @@ func (d printer) body(f *function.Func) (string, error) {
 	for i := range list {
 		b := forPrinting(d.env.ParamBinder(f.Body[i], d.snapshot, f.Args))
 		b.Routine = &bind.Routine{Func: f, Args: f.Args, Return: f.Return}
-		q, err := b.Kept(list[i].Node)
+		q, err := b.QueryAsWritten(list[i].Node)
 		if err != nil {
 			return "", err
 		}

@@ -405,7 +405,7 @@ func commas(text string) []string {
 	if strings.TrimSpace(text) == "" {
 		return nil
 	}
-	return function.Commas(text, '"')
+	return function.SplitList(text, '"')
 }
 
 // operatorIn reads regoper and regoperator.

@@ -57,7 +57,7 @@ func EffectsPerRow(e expr.Expr) Effects { return effectsOf(e, false) }
 
 func effectsOf(e expr.Expr, uncorrelated bool) (found Effects) {
 	call := func(f *function.Func) bool {
-		if f.Acts() {
+		if f.HasSideEffects() {
 			found |= Volatile | Writes
 		} else if f.Volatility == function.Volatile {
 			found |= Volatile
@@ -68,7 +68,7 @@ func effectsOf(e expr.Expr, uncorrelated bool) (found Effects) {
 		if sub, ok := e.(*expr.Subquery); ok && (uncorrelated || len(sub.Outer) > 0) {
 			found |= sub.Query.(*Query).Effects()
 		}
-		expr.CallsItself(e, call)
+		expr.NodeCalls(e, call)
 		return true
 	})
 	return found

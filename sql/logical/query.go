@@ -31,9 +31,9 @@ const (
 	Values // VALUES lists alone
 )
 
-// Soon is the part of a result that is likely to be fetched (PostgreSQL's tuple fraction): a number of rows, or else a
+// TupleFraction is the part of a result that is likely to be fetched (PostgreSQL's tuple fraction): a number of rows, or else a
 // fraction. The zero value means all rows.
-type Soon struct{ Rows, Share float64 }
+type TupleFraction struct{ Rows, Share float64 }
 
 // Query is one SELECT, VALUES, INSERT, UPDATE, DELETE or MERGE.
 type Query struct {
@@ -84,7 +84,7 @@ type Query struct {
 	Before, After []*Query
 	// Soon is the part of the result that is likely to be fetched. Only the planner sets and reads it, and no result depends on
 	// it.
-	Soon Soon
+	Soon TupleFraction
 	// Silent is set if the query's rows are discarded.
 	Silent bool
 	// Uses lists the relations the query reads or writes, views included, with
@@ -94,8 +94,8 @@ type Query struct {
 	Needs []*Need
 }
 
-// ByRules reports whether rewrite rules have changed the statement.
-func (q *Query) ByRules() bool { return q.Ruled != Select || len(q.Before)+len(q.After) > 0 }
+// RewrittenByRules reports whether rewrite rules have changed the statement.
+func (q *Query) RewrittenByRules() bool { return q.Ruled != Select || len(q.Before)+len(q.After) > 0 }
 
 // GroupItem is an item of GROUP BY, or of ROLLUP, CUBE and GROUPING SETS.
 type GroupItem struct {
@@ -343,7 +343,7 @@ type CTE struct {
 	References   int
 	Changes      bool // INSERT, UPDATE, DELETE
 	ColAlias     bool
-	Trail        *Trail // of SEARCH and CYCLE, or nil
+	Trail        *SearchCycleColumns // of SEARCH and CYCLE, or nil
 }
 
 // Inlined reports whether the query is planned in place of its single reference. The binder makes a copy of a NOT MATERIALIZED
@@ -352,9 +352,9 @@ func (c *CTE) Inlined() bool {
 	return !c.Recursive && !c.Changes && c.Materialized <= 0 && c.References == 1 && c.Query.Effects().Repeatable()
 }
 
-// Trail describes the columns that SEARCH and CYCLE append to a recursive query. The query's terms are rewritten to compute
+// SearchCycleColumns describes the columns that SEARCH and CYCLE append to a recursive query. The query's terms are rewritten to compute
 // them.
-type Trail struct {
+type SearchCycleColumns struct {
 	Own         int    // the number of columns before the appended ones
 	Left, Right *Query // the terms as they were written
 	Search      *Search
@@ -399,7 +399,7 @@ type FunctionCall struct {
 // Numbers returns a stable number for each column of the call, which survives adding and dropping columns. If the function
 // returns a relation's row type, that is the relation's column number, and otherwise the 1-based position.
 func (c *FunctionCall) Numbers() []int16 {
-	list, t := make([]int16, c.Columns), c.Expr.Type().Undomained()
+	list, t := make([]int16, c.Columns), c.Expr.Type().BaseType()
 	for i := range list {
 		if list[i] = int16(i + 1); t.Kind == types.Composite && len(t.Fields) == c.Columns && t.Fields[i].Number != 0 {
 			list[i] = t.Fields[i].Number

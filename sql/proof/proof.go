@@ -126,7 +126,7 @@ func restricted(operators Operators, e expr.Expr) (r restriction, ok bool) {
 		}
 		s := 0
 		s, r.family = strategy(operators, operator)
-		r.any, r.under = []bound{{s, c.Value}}, n.Under()
+		r.any, r.under = []bound{{s, c.Value}}, n.InputCollation()
 		return r, s != 0 && !c.Value.Null(0) && c.T.Root().Kind != types.Composite // rows have a second order, by their bytes
 	case *expr.AnyAll:
 		list, constant := n.Array.(*expr.Const)
@@ -138,7 +138,7 @@ func restricted(operators Operators, e expr.Expr) (r restriction, ok bool) {
 		if err != nil {
 			return r, false
 		}
-		r.of, r.under = n.Call.Args[0], n.Call.Under()
+		r.of, r.under = n.Call.Args[0], n.Call.InputCollation()
 		for i := range a.N {
 			if !a.Elems.Null(i) {
 				r.any = append(r.any, bound{equal, vector.NewConst(a.Elems, i)})

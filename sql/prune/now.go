@@ -22,7 +22,7 @@ func Now(e expr.Expr, env *eval.Env) (v *vector.Vector, ok bool) {
 		case *expr.Param:
 			ok = ok && n.N <= len(env.Params) && env.Params[n.N-1] != nil && env.Params[n.N-1].Type == n.T
 		}
-		ok = ok && !expr.CallsItself(e, func(f *function.Func) bool {
+		ok = ok && !expr.NodeCalls(e, func(f *function.Func) bool {
 			return f.Volatility == function.Volatile || f.ReturnsSet || f.OID >= desc.FirstUser
 		})
 		return ok

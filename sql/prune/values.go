@@ -162,7 +162,7 @@ func (l *look) strategy(n *expr.Call, k key) int {
 	if t := k.column.Type; o.Family != k.family || !keycodec.KeepsEquality(t) || o.Strategy != equal && !keycodec.KeepsOrder(t) {
 		return 0
 	}
-	c, own := n.Under(), k.def.Collation
+	c, own := n.InputCollation(), k.def.Collation
 	if c == 0 || c == own || collate.Bytewise(uint32(c)) && collate.Bytewise(uint32(own)) {
 		return o.Strategy
 	}

@@ -77,7 +77,7 @@ func Volatile(e expr.Expr) (found bool) {
 	expr.Walk(e, func(e expr.Expr) bool {
 		sub, ok := e.(*expr.Subquery)
 		found = found || ok && !sub.Query.(*logical.Query).Effects().Repeatable() ||
-			expr.CallsItself(e, func(f *function.Func) bool { return f.Volatility == function.Volatile || f.ReturnsSet })
+			expr.NodeCalls(e, func(f *function.Func) bool { return f.Volatility == function.Volatile || f.ReturnsSet })
 		return !found
 	})
 	return found
@@ -105,7 +105,7 @@ func (g *Generator) Expr(e expr.Expr, s Scope) string {
 	case *expr.Not:
 		return "(NOT " + g.Expr(n.Arg, s) + ")"
 	case *expr.IsNull:
-		if n.Arg.Type().Undomained().Kind != types.Composite {
+		if n.Arg.Type().BaseType().Kind != types.Composite {
 			return "(" + g.Expr(n.Arg, s) + is(n.Not) + "NULL)"
 		}
 	case *expr.BoolTest:
@@ -135,7 +135,7 @@ func leaks(e expr.Expr) bool {
 	_, subscript := e.(*expr.Subscript)
 	array, _ := e.(*expr.Array)
 	return subscript || array != nil && array.Nested || ok && cast.Method != expr.Relabel && cast.Method != expr.Widen ||
-		expr.CallsItself(e, func(f *function.Func) bool { return !f.Leakproof })
+		expr.NodeCalls(e, func(f *function.Func) bool { return !f.Leakproof })
 }
 
 func is(not bool) string {
@@ -191,7 +191,7 @@ func (g *Generator) Output(e expr.Expr, s Scope) string {
 // Key writes an expression by which rows are grouped, or sorted if ordered is true.
 func (g *Generator) Key(e expr.Expr, s Scope, ordered bool) string {
 	sql := g.Expr(e, s)
-	g.checkType(e.Type().Undomained())
+	g.checkType(e.Type().BaseType())
 	g.checkCollation(e.Collation())
 	if !s.UsedBy(e) {
 		return g.Refuse("a key is constant")

@@ -46,7 +46,7 @@ var (
 // Literal writes row i of a vector, and reports whether the dialect has the value. For PostgreSQL the literal has no type. For the
 // others an array becomes a list for IN, and a timestamptz is in UTC.
 func Literal(d fdw.Dialect, v *vector.Vector, i int) (string, bool) {
-	t := v.Type.Undomained()
+	t := v.Type.BaseType()
 	if d != fdw.PostgreSQL && t.IsArray() {
 		return listLiteral(d, v, i)
 	}
@@ -81,7 +81,7 @@ func listLiteral(d fdw.Dialect, v *vector.Vector, i int) (string, bool) {
 	if v.Null(i) {
 		return "(NULL)", true
 	}
-	a, err := array.Decode(v.Bytes(i), v.Type.Undomained().Elem)
+	a, err := array.Decode(v.Bytes(i), v.Type.BaseType().Elem)
 	if err != nil || a.N == 0 {
 		return "", false
 	}

@@ -50,10 +50,10 @@ func (g *Generator) binaryOperator(c *expr.Call) string {
 	if class := g.class(c.Args[0].Type()); class == nil || class != g.class(c.Args[1].Type()) {
 		return ""
 	}
-	g.checkCollation(c.Under())
+	g.checkCollation(c.InputCollation())
 	op := g.Functions.Operator(c.Operator).Name
 	if commuted[op] != "" && commuted[op] != op {
-		g.checkOrder(c.Args[0].Type(), c.Under())
+		g.checkOrder(c.Args[0].Type(), c.InputCollation())
 	}
 	return op
 }

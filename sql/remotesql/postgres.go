@@ -91,7 +91,7 @@ func (g *Generator) operator(c *expr.Call, s Scope) (op, first string) {
 		return g.Refuse("the server may lack the operator"), ""
 	}
 	if op, first = o.Name, g.Expr(c.Args[0], s); slices.Contains([]string{"<", "<=", ">", ">="}, op) {
-		g.checkOrder(c.Args[0].Type(), c.Under())
+		g.checkOrder(c.Args[0].Type(), c.InputCollation())
 		first = bytewise(first, c.Args[0].Type())
 	}
 	if o.Schema != types.PgCatalog {
@@ -147,7 +147,7 @@ func (g *Generator) postgresCall(c *expr.Call, s Scope) string {
 			if args[i] = g.Expr(a, s); c.T.Category != 'S' || strings.HasSuffix(c.Func.Name, "larger") || strings.HasSuffix(c.Func.Name, "smaller") {
 				args[i] = bytewise(args[i], a.Type()) // it may be a comparison by its function's name
 				if a.Type().Collatable() && !ignoresOrder(c.Func) {
-					g.checkOrder(a.Type(), c.Under())
+					g.checkOrder(a.Type(), c.InputCollation())
 				}
 			}
 		}

@@ -351,7 +351,7 @@ func appendLevel(dst []byte, ctx *Context, a *array.Array, level int, next *int,
 			continue
 		}
 		e := *next
-		if *next++; ctx.hasty && e%(1<<14) == 0 && ctx.Interrupt() != nil {
+		if *next++; ctx.interruptible && e%(1<<14) == 0 && ctx.Interrupt() != nil {
 			panic(stopped{ctx.Interrupt()})
 		}
 		if a.Elems.Null(e) {
@@ -392,7 +392,7 @@ func insertQuotes(dst []byte, ctx *Context, start, escapes int, quote, slash byt
 	if n-start+escapes+2 > maxText {
 		panic(tooLong{n - start, escapes + 2})
 	}
-	if escapes >= budget.Large && ctx != nil && ctx.hasty { // nested quoting has repeatedly doubled a short value
+	if escapes >= budget.Large && ctx != nil && ctx.interruptible { // nested quoting has repeatedly doubled a short value
 		if err := cmp.Or(ctx.Interrupt(), budget.Check(int64(2*(n+escapes)))); err != nil {
 			panic(stopped{err})
 		}

@@ -40,7 +40,7 @@ func appendBinary(dst []byte, ctx *Context, v *vector.Vector, i int) ([]byte, er
 	i = v.Index(i)
 	big := binary.BigEndian
 	if t.Form != nil && t.Form.Send == nil {
-		return nil, noBinary("output", v.Type.Undomained())
+		return nil, noBinary("output", v.Type.BaseType())
 	}
 	if v.Phys() == types.Bytes {
 		var err error
@@ -168,7 +168,7 @@ func appendBinaryArray(dst []byte, ctx *Context, t *types.Type, b []byte) ([]byt
 		dst = big.AppendUint32(big.AppendUint32(dst, uint32(d.Length)), uint32(d.Lower))
 	}
 	for k := range a.N {
-		if err := ctx.Stop(k); err != nil {
+		if err := ctx.PollInterrupt(k); err != nil {
 			return nil, err
 		}
 		if dst, err = appendSized(dst, ctx, a.Elems, k); err != nil {
@@ -404,7 +404,7 @@ func parseBinaryArray(ctx *Context, t *types.Type, mod int32, m *message, out *v
 	}
 	elems := vector.New(t.Elem, n)
 	for k := range n {
-		if err := ctx.Stop(k); err != nil {
+		if err := ctx.PollInterrupt(k); err != nil {
 			return err
 		}
 		if err := parseSized(ctx, t.Elem, mod, m, elems, k); err != nil {

@@ -56,8 +56,8 @@ type Context struct {
 	Interrupt func() error
 	// Notice sends a notice to the client, from any goroutine. It may be nil.
 	Notice func(*pgerr.Error)
-	// hasty is set while Text prints a value whose output may be long. Printing then checks Interrupt.
-	hasty bool
+	// interruptible is set while Text prints a value whose output may be long. Printing then checks Interrupt.
+	interruptible bool
 }
 
 // Names resolves the names of reg* values and user-defined types. With a nil Names, only built-in types, functions and
@@ -107,8 +107,8 @@ func (c *Context) Copy() *Context {
 	return &own
 }
 
-// Stop is called for element k of a loop over a value's elements. At intervals it checks for cancellation.
-func (c *Context) Stop(k int) error {
+// PollInterrupt is called for element k of a loop over a value's elements. At intervals it checks for cancellation.
+func (c *Context) PollInterrupt(k int) error {
 	const every = 1 << 8
 	if k%every != every-1 || c == nil || c.Interrupt == nil {
 		return nil

@@ -43,15 +43,15 @@ func parseLabel(ctx *Context, t *types.Type, text string, out *vector.Vector, i 
 		}
 		return pgerr.Newf(pgerr.InvalidTextRepresentation, "invalid input value for enum %s: \"%s\"", ctx.typeName(t), text)
 	}
-	if err := Usable(ctx, t, l); err != nil {
+	if err := CheckLabelUsable(ctx, t, l); err != nil {
 		return err
 	}
 	vector.Of[float64](out)[i] = l.Position
 	return nil
 }
 
-// Usable returns an error for an enum label that the current transaction has added.
-func Usable(ctx *Context, t *types.Type, l *types.Label) error {
+// CheckLabelUsable returns an error for an enum label that the current transaction has added.
+func CheckLabelUsable(ctx *Context, t *types.Type, l *types.Label) error {
 	if !l.New {
 		return nil
 	}

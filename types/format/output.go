@@ -43,7 +43,7 @@ func Text(dst []byte, ctx *Context, v *vector.Vector, i int) (out []byte, err er
 	if t := v.Type.Root(); t.OID == types.OIDRecord || t.Kind == types.Composite || t.IsArray() {
 		if ctx != nil && ctx.Interrupt != nil && v.Len(i) >= mayGrowLong {
 			own := *ctx
-			own.hasty, ctx = true, &own
+			own.interruptible, ctx = true, &own
 		}
 		defer func() {
 			fault := recover()

@@ -299,7 +299,7 @@ func trimSpace(s string) string {
 func readForm(ctx *Context, form *types.Form, read func(string) (string, error), input string, mod int32, out *vector.Vector, i int) error {
 	value, err := read(input)
 	if notice, ok := err.(*pgerr.Error); ok && notice.Severity == "NOTICE" {
-		ctx.Tell(notice)
+		ctx.SendNotice(notice)
 	} else if err != nil {
 		return err
 	}

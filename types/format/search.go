@@ -17,7 +17,7 @@ func parseSearch(ctx *Context, t *types.Type, text string, out *vector.Vector, i
 		return setDocument(d, err, out, i)
 	}
 	q, notice, err := textsearch.ParseQuery(text)
-	ctx.Tell(notice)
+	ctx.SendNotice(notice)
 	if err != nil {
 		return err
 	}
@@ -25,8 +25,8 @@ func parseSearch(ctx *Context, t *types.Type, text string, out *vector.Vector, i
 	return nil
 }
 
-// Tell sends a notice to the client. The notice and c may be nil.
-func (c *Context) Tell(notice *pgerr.Error) {
+// SendNotice sends a notice to the client. The notice and c may be nil.
+func (c *Context) SendNotice(notice *pgerr.Error) {
 	if notice != nil && c != nil && c.Notice != nil {
 		c.Notice(notice)
 	}

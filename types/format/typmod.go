@@ -27,7 +27,7 @@ func ParseMod(t *types.Type, args []string) (int32, error) {
 	n := make([]int32, len(args))
 	for i, a := range args {
 		v, err := ParseInt(a, 32, "integer")
-		if err != nil && Modifiable(t) == nil {
+		if err != nil && CheckModifierAllowed(t) == nil {
 			return -1, err
 		}
 		n[i] = int32(v)
@@ -68,11 +68,11 @@ func ParseMod(t *types.Type, args []string) (int32, error) {
 	case types.OIDInterval:
 		return intervalMod(n)
 	}
-	return -1, Modifiable(t)
+	return -1, CheckModifierAllowed(t)
 }
 
-// Modifiable returns an error for a type that takes no modifier.
-func Modifiable(t *types.Type) error {
+// CheckModifierAllowed returns an error for a type that takes no modifier.
+func CheckModifierAllowed(t *types.Type) error {
 	if t.IsArray() {
 		t = t.Elem
 	}

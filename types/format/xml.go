@@ -107,7 +107,7 @@ func appendXMLArray(dst []byte, ctx *Context, t *types.Type, b []byte) ([]byte, 
 		return dst, err
 	}
 	for k := range a.N {
-		if err := ctx.Stop(k); err != nil {
+		if err := ctx.PollInterrupt(k); err != nil {
 			return dst, err
 		}
 		if a.Elems.Null(k) {

@@ -125,7 +125,7 @@ func ComparerWith(t *types.Type, collation types.OID, classes Classes) Compare {
 // formed compares the values of an extension's type by their keys.
 func formed(f *types.Form, collation types.OID) Compare {
 	return func(a *vector.Vector, i int, b *vector.Vector, j int) int {
-		x, y := f.Compared(a.String(i)), f.Compared(b.String(j))
+		x, y := f.SortKey(a.String(i)), f.SortKey(b.String(j))
 		if f.Collated {
 			return collate.Compare(uint32(collation), x, y)
 		}
@@ -334,7 +334,7 @@ func Hash(v *vector.Vector, sel []int32, hashes []uint64, first bool, collation 
 			for _, i := range sel {
 				h := uint64(nullHash)
 				if !v.Null(int(i)) { // a null row holds nothing that the extension could read
-					h = hashString(t.Form.Compared(v.String(int(i))))
+					h = hashString(t.Form.SortKey(v.String(int(i))))
 				}
 				put(i, h)
 			}

@@ -179,9 +179,9 @@ func appendValue(dst []byte, c Column, v *vector.Vector, i int) []byte {
 	}
 	switch {
 	case t.Form != nil && t.Form.Collated:
-		return appendText(dst, c.Collation, t.Form.Compared(v.String(i)))
+		return appendText(dst, c.Collation, t.Form.SortKey(v.String(i)))
 	case t.Form != nil:
-		return appendBytes(dst, t.Form.Compared(v.String(i)))
+		return appendBytes(dst, t.Form.SortKey(v.String(i)))
 	case t == types.BPChar:
 		return appendText(dst, c.Collation, kernel.TrimBlanks(v.String(i)))
 	case t == types.JSONB:

@@ -244,8 +244,8 @@ func (v *Vector) SetString(i int, s string) {
 	v.heap.put(&Of[View](v)[i], unsafe.Slice(unsafe.StringData(s), len(s)))
 }
 
-// SetJoined sets row i to the concatenation of a and b, which must not point into v.
-func (v *Vector) SetJoined(i int, a, b []byte) {
+// SetConcatenated sets row i to the concatenation of a and b, which must not point into v.
+func (v *Vector) SetConcatenated(i int, a, b []byte) {
 	view := &Of[View](v)[i]
 	place := v.heap.reserve(view, len(a)+len(b))
 	copy(place[copy(place, a):], b)

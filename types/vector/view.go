@@ -214,8 +214,8 @@ func (h *Heap) reserveLast(v *View, n int) []byte {
 	return h.buffers[last][v.Offset : int(v.Offset)+n : int(v.Offset)+n]
 }
 
-// Held returns a vector that has only row i of v, at the same index. It stays valid when v is refilled.
-func (v *Vector) Held(i int) *Vector {
+// CopyRow returns a vector that has only row i of v, at the same index. It stays valid when v is refilled.
+func (v *Vector) CopyRow(i int) *Vector {
 	i = v.Index(i)
 	c := New(v.Type, i+1)
 	c.Const = v.Const
@@ -249,9 +249,9 @@ func (v *View) Lent(buffer []byte, start, end int) {
 	v.Len, v.Prefix, v.Buffer, v.Offset = uint32(end-start), [4]byte(buffer[start:]), 0, uint32(start)
 }
 
-// LentInTurn calls Lent for consecutive values. The first begins at start, and value i ends at ends[i]. A value that is out of
+// SetBorrowedViews calls Lent for consecutive values. The first begins at start, and value i ends at ends[i]. A value that is out of
 // bounds leaves its view unchanged.
-func LentInTurn(views []View, buffer []byte, start int64, ends []int64) {
+func SetBorrowedViews(views []View, buffer []byte, start int64, ends []int64) {
 	views = views[:len(ends)]
 	for i, end := range ends {
 		switch v := &views[i]; {
@@ -265,9 +265,9 @@ func LentInTurn(views []View, buffer []byte, start int64, ends []int64) {
 	}
 }
 
-// SetInTurn copies consecutive values from data to the first rows, with one copy. lengths has each value's length as 4
+// SetConsecutive copies consecutive values from data to the first rows, with one copy. lengths has each value's length as 4
 // little-endian bytes. It returns the rest of data, or false if data is too short.
-func (v *Vector) SetInTurn(lengths, data []byte) (rest []byte, ok bool) {
+func (v *Vector) SetConsecutive(lengths, data []byte) (rest []byte, ok bool) {
 	views, total, longest := Of[View](v)[:len(lengths)/4], 0, uint32(0)
 	for i := range views {
 		n := binary.LittleEndian.Uint32(lengths[4*i:])

@@ -50,7 +50,7 @@ func TestShortViews(t *testing.T) {
 	for n := inline + 2; n >= 0; n-- {
 		v.SetString(0, text[:n+1])
 		v.SetBytes(0, v.Bytes(0)[1:]) // its own bytes
-		fresh.SetJoined(0, nil, []byte(text[1:n+1]))
+		fresh.SetConcatenated(0, nil, []byte(text[1:n+1]))
 		if v.String(0) != text[1:n+1] || n <= inline && Of[View](v)[0] != Of[View](fresh)[0] {
 			t.Errorf("%d bytes: %q, %v", n, v.String(0), Of[View](v)[0])
 		}

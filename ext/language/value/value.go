@@ -40,7 +40,7 @@ func Export[T any](style *format.Context, b Builder[T], v *vector.Vector, i int)
 		return b.Null(), nil
 	}
 	i = v.Index(i)
-	switch t := v.Type.Undomained(); {
+	switch t := v.Type.BaseType(); {
 	case isArray(t):
 		return exportArray(style, b, v, i)
 	case t.Kind == types.Composite || t.OID == types.Record.OID:
@@ -64,7 +64,7 @@ func Export[T any](style *format.Context, b Builder[T], v *vector.Vector, i int)
 }
 
 func exportArray[T any](style *format.Context, b Builder[T], v *vector.Vector, i int) (T, error) {
-	a, err := array.Decode(v.Bytes(i), v.Type.Undomained().Elem)
+	a, err := array.Decode(v.Bytes(i), v.Type.BaseType().Elem)
 	if err != nil {
 		return b.Null(), err
 	}
@@ -100,7 +100,7 @@ func ExportRow[T any](style *format.Context, b Builder[T], fields []types.Field,
 
 // Import stores x in row i of a vector. It applies the type modifier and checks domains.
 func Import[T any](style *format.Context, r Reader[T], x T, mod int32, out *vector.Vector, i int) error {
-	switch t := out.Type.Undomained(); {
+	switch t := out.Type.BaseType(); {
 	case r.IsNull(x):
 		return format.SetNull(style, out.Type, out, i)
 	case isArray(t):
@@ -141,7 +141,7 @@ func importArray[T any](style *format.Context, r Reader[T], x T, elem *types.Typ
 		return nil, pgerr.New(pgerr.DatatypeMismatch, "value is not an Array")
 	}
 	dims := []array.Dim{{Length: int32(len(items)), Lower: 1}}
-	base := elem.Undomained()
+	base := elem.BaseType()
 	takesLists := IsJSON(base) || isArray(base) || base.OID == types.OIDBytea
 	for len(items) > 0 && !takesLists {
 		first, nested := r.Items(items[0])

@@ -28,7 +28,7 @@ func arguments(c *function.Call, args []*vector.Vector, i int) []any {
 
 // load converts a value of any SQL type. The result may share the vector's memory.
 func load(style *format.Context, v *vector.Vector, i int) any {
-	t := v.Type.Undomained()
+	t := v.Type.BaseType()
 	switch {
 	case v.Null(i):
 		return nil

@@ -38,7 +38,7 @@ func declareDistinct(l *library) {
 
 // stableHash returns a hash of an argument that is part of the stored format. Integers of all widths hash alike.
 func stableHash(r row, k int) (uint64, error) {
-	v, t := r.args[k], r.args[k].Type.Undomained()
+	v, t := r.args[k], r.args[k].Type.BaseType()
 	var integer int64
 	switch t.OID {
 	case types.OIDInt2:
@@ -66,7 +66,7 @@ func allReadInput(env *function.Env) bool {
 
 // inputOf returns sketch.HyperLogLog.Input, which is the same for the types that stableHash treats alike.
 func inputOf(t *types.Type) uint64 {
-	switch t.Undomained().OID {
+	switch t.BaseType().OID {
 	case types.OIDInt2, types.OIDInt4:
 		t = types.Int8
 	case types.OIDVarchar, types.OIDBytea:
@@ -77,7 +77,7 @@ func inputOf(t *types.Type) uint64 {
 
 // structure describes a type without what a restore or a rename would change.
 func structure(t *types.Type) string {
-	switch t = t.Undomained(); {
+	switch t = t.BaseType(); {
 	case t.IsArray():
 		return structure(t.Elem) + "[]"
 	case t.Subtype != nil:

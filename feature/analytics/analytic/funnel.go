@@ -75,7 +75,7 @@ type funnelOptions struct {
 type funnel = collection[event, funnelOptions]
 
 func (r row) funnelOptions() (o funnelOptions, err error) {
-	if r.args[0].Type.Undomained().OID == types.OIDInterval {
+	if r.args[0].Type.BaseType().OID == types.OIDInterval {
 		const day, longest = 86400e6, 100e6
 		days, micros := value[datetime.Interval](r, 0).SortKey()
 		o.window = max(min(days, longest), -longest)*day + micros

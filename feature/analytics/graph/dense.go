@@ -19,7 +19,7 @@ type denseKeys struct {
 
 // number appends the nodes of some rows to out, and adds those that are new. It reports false at a key that does not fit.
 func (d *denseKeys) number(column *vector.Vector, rows, out []int32) ([]int32, bool) {
-	if d.read += len(rows); column.Type.Undomained().OID == types.OIDInt4 {
+	if d.read += len(rows); column.Type.BaseType().OID == types.OIDInt4 {
 		return numberDense[int32](d, column, rows, out)
 	}
 	return numberDense[int64](d, column, rows, out)

@@ -144,7 +144,7 @@ func timeColumn(c catalog.Snapshot, r *desc.Relation) int16 {
 
 // isConstant accepts only built-in functions, which may run as any role.
 func isConstant(e expr.Expr) bool {
-	constant := !expr.Calls(e, func(f *function.Func) bool { return !f.Own() || f.Volatility != function.Immutable })
+	constant := !expr.Calls(e, func(f *function.Func) bool { return !f.IsBuiltin() || f.Volatility != function.Immutable })
 	expr.Walk(e, func(e expr.Expr) bool {
 		switch e := e.(type) {
 		case *expr.Const, *expr.Call, *expr.Case, *expr.CaseValue, *expr.Coalesce, *expr.MinMax, *expr.NullIf, *expr.And, *expr.Or, *expr.Not, *expr.IsNull:

@@ -102,9 +102,9 @@ func excludeWriters(s ext.Session, state *desc.Relation) error {
 		if err != nil {
 			return err
 		} else if latest.Relation(feed.Table) == nil {
-			return catalog.Overtaken()
+			return catalog.ConcurrentUpdateError()
 		}
-		for _, r := range latest.Relation(feed.Table).Family(latest)[1:] {
+		for _, r := range latest.Relation(feed.Table).InheritanceTree(latest)[1:] {
 			if err := maintainer(s).LockRelation(r.OID, kv.ShareMode); err != nil {
 				return err
 			}

@@ -71,7 +71,7 @@ func newBookend(sign int) function.NewAggregator {
 		b := &bookend{sign: sign, compare: kernel.Comparer(key, cmp.Or(c.Collation, key.Collation)),
 			int64Keys: key == types.Timestamptz || key == types.Timestamp || key == types.Int8,
 			values:    cells{fixed: vector.New(c.Args[0], 1)}, keys: cells{fixed: vector.New(key, 1)}}
-		if t := key.Undomained(); b.compare == nil || t.OID < types.FirstUser && t != types.Unknown && system.OperatorClass(system.AccessMethod("btree"), t, "") == 0 {
+		if t := key.BaseType(); b.compare == nil || t.OID < types.FirstUser && t != types.Unknown && system.OperatorClass(system.AccessMethod("btree"), t, "") == 0 {
 			return nil, pgerr.Newf(pgerr.UndefinedFunction, "could not find a %c operator for type %s", "<=>"[sign+1], key.Name)
 		}
 		return b, nil

@@ -18,7 +18,7 @@ func isTime(t *types.Type) bool {
 
 // timeAs converts row i of an integer, a date, a timestamp or a literal to the type of a time column, in the session's zone.
 func timeAs(env *function.Env, v *vector.Vector, i int, to *types.Type) (int64, error) {
-	from := v.Type.Undomained()
+	from := v.Type.BaseType()
 	if from == to || isInteger(from) && isInteger(to) {
 		return partition.Integer(v, i), nil
 	}

@@ -185,7 +185,7 @@ func (v *view) conditionSQL(s ext.Session, c condition, q *ext.Query) (string, e
 	if i < 0 {
 		return "", v.errColumn(c.column)
 	}
-	sql, operand := ext.QuoteName(v.columns[i].Name)+" "+c.operator.sql, v.columns[i].Type.Undomained()
+	sql, operand := ext.QuoteName(v.columns[i].Name)+" "+c.operator.sql, v.columns[i].Type.BaseType()
 	if c.operator.pattern {
 		operand = types.Text
 	}

@@ -137,7 +137,7 @@ func constant(env *eval.Env, e expr.Expr, absent, unknown int64) int64 {
 	if e == nil {
 		return absent
 	}
-	known := !expr.Calls(e, func(f *function.Func) bool { return !f.Own() || f.Volatility != function.Immutable })
+	known := !expr.Calls(e, func(f *function.Func) bool { return !f.IsBuiltin() || f.Volatility != function.Immutable })
 	expr.Walk(e, func(e expr.Expr) bool {
 		switch e.(type) {
 		case *expr.Const, *expr.Param, *expr.Call, *expr.Cast:

@@ -75,13 +75,13 @@ func (a *Applier) findConstraints() error {
 	writers := map[types.OID]*table{} // nil for a related table
 	for _, oid := range a.Related {
 		if r := c.Relation(oid); r != nil {
-			for _, member := range r.Family(c) {
+			for _, member := range r.InheritanceTree(c) {
 				writers[member.OID] = nil
 			}
 		}
 	}
 	for _, t := range a.tables {
-		for _, member := range t.Loader.Target.Family(c) {
+		for _, member := range t.Loader.Target.InheritanceTree(c) {
 			writers[member.OID] = t
 		}
 	}

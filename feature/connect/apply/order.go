@@ -23,7 +23,7 @@ func Dependencies(c catalog.Snapshot, targets []types.OID) (list []connector.Dep
 		if r == nil {
 			continue
 		}
-		for _, member := range r.Family(c) {
+		for _, member := range r.InheritanceTree(c) {
 			for _, f := range member.ForeignKeys {
 				actions := actionsOf(f.OnDelete, f.OnUpdate)
 				for parent, oid := range targets {

@@ -59,7 +59,7 @@ func (e encoding) convert(f record.Field, depth int) (_ record.Field, err error)
 	if f.Kind == record.Null {
 		return f, nil
 	}
-	if e.column = e.column.Undomained(); e.schema == nil {
+	if e.column = e.column.BaseType(); e.schema == nil {
 		if e.schema, err = e.infer(f); err != nil {
 			return f, err
 		}

@@ -120,7 +120,7 @@ func (l *Loader) resultList(columns []format.Column) (list safesql.SQL, err erro
 	literals := literalColumns(l.Transform)
 	return safesql.Join(safesql.Map(names, func(name string) safesql.SQL {
 		if _, c := l.Target.Column(name); slices.Contains(literals, name) {
-			return safesql.Format(", q.%s::%s", safesql.Ident(name), l.typeName(snapshot.Type(c.Type).Undomained()))
+			return safesql.Format(", q.%s::%s", safesql.Ident(name), l.typeName(snapshot.Type(c.Type).BaseType()))
 		}
 		return safesql.Format(", q.%s", safesql.Ident(name))
 	}), ""), nil

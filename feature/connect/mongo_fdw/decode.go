@@ -73,7 +73,7 @@ func (d *decoder) decode(document bson.Raw, op record.Op) record.Record {
 
 // convert returns a value for connector.Field. JSON columns, and types without a SQL counterpart, get relaxed Extended JSON.
 func convert(v bson.RawValue, t *types.Type) (any, error) {
-	switch t = t.Undomained(); {
+	switch t = t.BaseType(); {
 	case v.IsZero() || v.Type == bson.TypeNull:
 		return nil, nil
 	case connector.IsJSON(t):

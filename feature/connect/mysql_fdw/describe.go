@@ -97,7 +97,7 @@ func (wrapper) Describe(env *function.Env, t *fdw.Table, user types.OID) (*fdw.R
 
 // as says how to read and compare the column as a local one.
 func (c column) as(local fdw.Column, nullsPartial bool) fdw.RemoteColumn {
-	t := local.Type.Undomained()
+	t := local.Type.BaseType()
 	r := fdw.RemoteColumn{Name: quote(c.name), Indexed: c.indexed, NotNull: c.notNull}
 	if t != types.Bytea && (c.Kind != mysqltype.Float || t == types.Float4) {
 		r.Fetch = c.Select("@")

@@ -93,7 +93,7 @@ func (c column) keyLiteral(text string) string {
 // value writes row i of a vector for the column.
 func (c column) value(v *vector.Vector, i int) (string, error) {
 	text := func() string { return literal(string(format.AppendText(nil, nil, v, i))) }
-	switch t := v.Type.Undomained(); {
+	switch t := v.Type.BaseType(); {
 	case c.generated:
 		return "DEFAULT", nil
 	case v.Null(i):

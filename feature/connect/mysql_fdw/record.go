@@ -49,7 +49,7 @@ func (s *source) newConverter(index int, t *binlog.Table) *converter {
 			c.missing = fdw.Drift(foreign, "column \"%s\" of remote table %s does not exist", name, t.Name).WithHint("Drop it from the foreign table.")
 			continue
 		}
-		if c.fields = append(c.fields, recordField{local.Name, i, local.Type.Undomained()}); names[i] == "" {
+		if c.fields = append(c.fields, recordField{local.Name, i, local.Type.BaseType()}); names[i] == "" {
 			names[i] = local.Name
 		}
 	}

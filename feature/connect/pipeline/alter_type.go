@@ -150,9 +150,9 @@ func (a *alteration) addLabels(column types.OID, remote *connector.CustomType) e
 	if err != nil || remote == nil || remote.Labels == nil {
 		return err
 	}
-	enum := snapshot.Type(column).Undomained()
+	enum := snapshot.Type(column).BaseType()
 	if enum.IsArray() {
-		enum = enum.Elem.Undomained()
+		enum = enum.Elem.BaseType()
 	}
 	rows, err := a.s.System("SELECT enumlabel::text FROM pg_enum WHERE enumtypid = $1::oid", enum.OID)
 	if err != nil || enum.Kind != types.Enum {

@@ -52,7 +52,7 @@ func (x *tableSource) cursorRelation(s ext.Session, l *load.Loader) (*cursorRela
 	if slices.ContainsFunc(r.key, func(name string) bool { return !slices.Contains(stable, name) }) {
 		r.key = nil
 	}
-	switch cursor := source.columns[slices.Index(r.names, x.Cursor)].Type.Undomained(); {
+	switch cursor := source.columns[slices.Index(r.names, x.Cursor)].Type.BaseType(); {
 	case x.Upsert:
 	case load.PrimaryKey(table) != nil:
 		r.key = load.PrimaryKey(table)

@@ -70,9 +70,9 @@ func profile(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 func profiled(c desc.Column, t *types.Type) (value, mean string) {
 	value = ext.QuoteName(c.Name)
 	switch {
-	case slices.Contains(numbers, t.Undomained().OID):
+	case slices.Contains(numbers, t.BaseType().OID):
 		return value, "trim_scale(sum(v::numeric * n) / sum(n) FILTER (WHERE v IS NOT NULL))"
-	case t.Kind == types.Enum || t.Undomained().Schema == types.PgCatalog && strings.ContainsRune("DT", rune(t.Category)):
+	case t.Kind == types.Enum || t.BaseType().Schema == types.PgCatalog && strings.ContainsRune("DT", rune(t.Category)):
 		return value, "NULL"
 	}
 	return value + "::text", "NULL"

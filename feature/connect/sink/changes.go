@@ -76,7 +76,7 @@ func changes(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	} else if err := p.audit(s); err != nil {
 		return nil, err
 	}
-	if s.Env().Activity.Isolated() {
+	if s.Env().Activity.IsFollower() {
 		return nil, pgerr.Unsupported("datapunk.changes on a follower")
 	}
 	found, err := list(s, tracking, table.OID)

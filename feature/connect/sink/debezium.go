@@ -32,7 +32,7 @@ var connectTypes = map[types.OID]string{types.OIDBool: "boolean", types.OIDInt2:
 
 // connectSchema returns the Kafka Connect schema of a nullable value.
 func connectSchema(t *types.Type) map[string]any {
-	if t = t.Undomained(); isList(t) {
+	if t = t.BaseType(); isList(t) {
 		return map[string]any{"type": "array", "optional": true, "items": connectSchema(t.Elem)}
 	}
 	return map[string]any{"type": cmp.Or(connectTypes[t.OID], "string"), "optional": true}
@@ -49,7 +49,7 @@ func appendJSON(dst []byte, value any) []byte {
 }
 
 func (e *encoder) value(dst []byte, v *vector.Vector) []byte {
-	switch t := v.Type.Undomained(); {
+	switch t := v.Type.BaseType(); {
 	case v.Null(0):
 		return append(dst, "null"...)
 	case e.connect && t.OID == types.OIDBytea:

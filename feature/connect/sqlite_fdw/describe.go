@@ -79,7 +79,7 @@ func (wrapper) Describe(env *function.Env, t *fdw.Table, _ types.OID) (*fdw.Remo
 		if i := slices.IndexFunc(columns, func(c column) bool { return strings.EqualFold(c.name, found.name) }); i >= 0 {
 			found = columns[i]
 		}
-		r.Columns = append(r.Columns, found.as(local.Type.Undomained(), c.utf8))
+		r.Columns = append(r.Columns, found.as(local.Type.BaseType(), c.utf8))
 	}
 	if t.AnalyzedRows == 0 && columns[0].stored {
 		span := fmt.Sprintf("SELECT min((SELECT max(_rowid_) FROM %[1]s) - (SELECT min(_rowid_) FROM %[1]s) + 1, 1e7)", r.Name)

@@ -34,7 +34,7 @@ func (wrapper) Query(env *function.Env, q fdw.Query) (fdw.Rows, error) {
 	ctx, interrupt := context.WithCancel(context.WithoutCancel(env.Context))
 	r := &result{env: env, conn: c, interrupt: interrupt, rows: remote.DriverRows{Fields: q.Fields, Style: remote.Style(env),
 		Dates: func(value driver.Value, f *fdw.Field) (driver.Value, error) {
-			return inUTC(value, f.Type.Undomained()), nil
+			return inUTC(value, f.Type.BaseType()), nil
 		}}}
 	if err = c.wait(env.Context, interrupt, func() (err error) {
 		r.rows.Rows, err = c.QueryContext(ctx, q.SQL, nil)

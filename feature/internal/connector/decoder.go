@@ -160,7 +160,7 @@ func BytesField(c fdw.Column, b []byte) record.Field {
 	switch {
 	case b == nil:
 		return Field(c.Name, nil)
-	case c.Type.Undomained() == types.Bytea:
+	case c.Type.BaseType() == types.Bytea:
 		return Field(c.Name, b)
 	}
 	return record.Field{Name: c.Name, Kind: record.Input, Text: string(b)}

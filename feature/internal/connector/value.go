@@ -36,7 +36,7 @@ func Timestamp(t time.Time) string {
 }
 
 // IsJSON reports whether a type is json or jsonb.
-func IsJSON(t *types.Type) bool { return t.Undomained() == types.JSONB || t.Undomained() == types.JSON }
+func IsJSON(t *types.Type) bool { return t.BaseType() == types.JSONB || t.BaseType() == types.JSON }
 
 // Field converts a Go value: nil, a bool, number, string, []byte, time.Time or json.RawMessage, or a []any or map[string]any of those.
 func Field(name string, value any) record.Field {

@@ -115,7 +115,7 @@ func (r *DriverRows) Next(out []*vector.Vector, limit int) (n int, err error) {
 }
 
 func (r *DriverRows) store(value driver.Value, f *fdw.Field, out *vector.Vector, i int) (err error) {
-	base := f.Type.Undomained()
+	base := f.Type.BaseType()
 	if base.Category == 'D' {
 		if value, err = r.Dates(value, f); err != nil {
 			return err

@@ -323,7 +323,7 @@ func (r *renamer) renamedRelations(table *desc.Relation, o *object, schema types
 		}
 		return changed
 	}
-	for _, member := range table.Family(r.catalog) {
+	for _, member := range table.InheritanceTree(r.catalog) {
 		c := edit(member.OID)
 		if _, column := c.Column(o.naming.name); o.column != nil && column != nil {
 			column.Name = name

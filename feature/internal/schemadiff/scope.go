@@ -68,7 +68,7 @@ func Tracked(c catalog.Snapshot, id desc.ID) bool {
 	if r, ok := o.(*desc.Relation); ok && r.Kind == desc.CompositeRel && system.ExtensionOf(c, desc.ID{Class: desc.ClassType, OID: r.RowType}) != nil {
 		return false
 	}
-	if r, ok := o.(*desc.Relation); ok && r.Owned != nil && r.NumbersIdentity(c.Relation(r.Owned.OID)) {
+	if r, ok := o.(*desc.Relation); ok && r.Owned != nil && r.IsIdentitySequenceOf(c.Relation(r.Owned.OID)) {
 		return Tracked(c, relationID(r.Owned.OID))
 	}
 	return system.ExtensionOf(c, id) == nil
@@ -94,7 +94,7 @@ func holder(c catalog.Snapshot, id desc.ID) desc.ID {
 	id.Sub = 0
 	switch id.Class {
 	case desc.ClassConstraint, desc.ClassRewrite, desc.ClassPolicy:
-		if r := c.Holder(id.OID); r != nil {
+		if r := c.OwningRelation(id.OID); r != nil {
 			return r.ID()
 		}
 		if domain := domainOf(c, id.OID); domain != nil {
@@ -111,7 +111,7 @@ func holder(c catalog.Snapshot, id desc.ID) desc.ID {
 		case r == nil:
 		case r.Index != nil && constraintOf(c.Relation(r.Index.Table), r.OID) != nil:
 			return relationID(r.Index.Table)
-		case r.Owned != nil && r.NumbersIdentity(c.Relation(r.Owned.OID)):
+		case r.Owned != nil && r.IsIdentitySequenceOf(c.Relation(r.Owned.OID)):
 			return relationID(r.Owned.OID)
 		}
 	}

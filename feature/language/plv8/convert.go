@@ -80,7 +80,7 @@ func (c converter) Scalar(v *vector.Vector, i int) (goja.Value, error) {
 			return nil, err
 		}
 	}
-	t := v.Type.Undomained()
+	t := v.Type.BaseType()
 	switch t.OID {
 	case types.OIDBool, types.OIDInt2, types.OIDInt4, types.OIDOid, types.OIDFloat4, types.OIDFloat8:
 		return c.vm.ToValue(ext.RowOf(c.style, []*vector.Vector{v}, i)[0]), nil

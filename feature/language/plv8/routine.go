@@ -48,7 +48,7 @@ func programText(f *function.Func) string {
 func compile(env *function.Env, f *function.Func) (*goja.Program, error) {
 	const slowBytes = 4 << 10
 	own := &function.Func{OID: f.OID, Name: f.Name, Source: strings.Clone(f.Source)} // the work may outlive the statement
-	return function.OfText(env, programText(f), slowBytes, func(text string) (*goja.Program, error) { return compileText(own, text) })
+	return function.AbandonableOnText(env, programText(f), slowBytes, func(text string) (*goja.Program, error) { return compileText(own, text) })
 }
 
 func compileText(f *function.Func, text string) (*goja.Program, error) {

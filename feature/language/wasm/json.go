@@ -28,7 +28,7 @@ func (encoder) Object(fields []types.Field, values []any) any {
 }
 
 func (e encoder) Scalar(v *vector.Vector, i int) (any, error) {
-	t := v.Type.Undomained()
+	t := v.Type.BaseType()
 	if t.OID == types.OIDBool || t.OID == types.OIDBytea || t.OID == types.OIDTimestamptz {
 		return ext.RowOf(e.style, []*vector.Vector{v}, i)[0], nil
 	}

@@ -77,7 +77,7 @@ func checkLabel(s ext.Session, on desc.ID, text *string) error {
 }
 
 func baseType(c catalog.Snapshot, column desc.Column) *types.Type {
-	return c.Type(column.Type).Undomained()
+	return c.Type(column.Type).BaseType()
 }
 
 func checkTime(c catalog.Snapshot, column desc.Column) error {

@@ -336,7 +336,7 @@ func (x *extractor) filters(conditions []expr.Expr) {
 
 // hasFewValues reports whether an expression is a column like a status. Samples of an ID may have one value by chance.
 func (x *extractor) hasFewValues(e expr.Expr) bool {
-	origins := x.resolve(expr.AsWritten(e))
+	origins := x.resolve(expr.StripImplicitCasts(e))
 	if len(origins) != 1 {
 		return false
 	}

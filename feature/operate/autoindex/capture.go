@@ -213,7 +213,7 @@ func maintainedIndexes(c catalog.Snapshot, q *logical.Query) (list []types.OID) 
 		}
 	}
 	if q.Change != nil {
-		for _, table := range c.Relation(q.Change.Table.Relation.OID).Family(c) {
+		for _, table := range c.Relation(q.Change.Table.Relation.OID).InheritanceTree(c) {
 			list = append(list, table.Indexes...)
 		}
 	}

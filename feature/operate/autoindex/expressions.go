@@ -26,7 +26,7 @@ type origin struct {
 
 // resolve rewrites an expression in terms of a table's columns and the sample's values: once for each table that it may come from.
 func (x *extractor) resolve(e expr.Expr) (list []origin) {
-	if e == nil || expr.Heavier(e, maxNodes) {
+	if e == nil || expr.HasMoreNodes(e, maxNodes) {
 		return nil
 	}
 	var tables []origin
@@ -55,7 +55,7 @@ func (x *extractor) resolve(e expr.Expr) (list []origin) {
 			complete = false
 			return e
 		})
-		if complete && !expr.Heavier(resolved, maxNodes) {
+		if complete && !expr.HasMoreNodes(resolved, maxNodes) {
 			list = append(list, origin{table.of, resolved})
 		}
 	}
@@ -81,7 +81,7 @@ func (x *extractor) keys(e expr.Expr) (list []key) {
 
 // indexable reports whether an expression is built in and immutable, and may be shown to everybody. parent is the nearest call above it.
 func (x *extractor) indexable(table *desc.Relation, e expr.Expr, parent *expr.Call) bool {
-	if expr.CallsItself(e, func(f *function.Func) bool { return f.OID >= desc.FirstUser || f.Volatility != function.Immutable }) ||
+	if expr.NodeCalls(e, func(f *function.Func) bool { return f.OID >= desc.FirstUser || f.Volatility != function.Immutable }) ||
 		x.infallible && mayFail(e) {
 		return false
 	}
@@ -93,7 +93,7 @@ func (x *extractor) indexable(table *desc.Relation, e expr.Expr, parent *expr.Ca
 			return false
 		}
 	case *expr.Call:
-		if expr.UnderImplied(e) == nil {
+		if expr.ImplicitCastArg(e) == nil {
 			parent = e
 		}
 	}
@@ -122,7 +122,7 @@ func mayFail(e expr.Expr) bool {
 	case *expr.JSON, *expr.XML:
 		return true
 	}
-	return expr.CallsItself(e, func(f *function.Func) bool { return !f.Leakproof && !slices.Contains(infallibleFunctions, f.Name) })
+	return expr.NodeCalls(e, func(f *function.Func) bool { return !f.Leakproof && !slices.Contains(infallibleFunctions, f.Name) })
 }
 
 func isConst(e expr.Expr) bool {
@@ -167,7 +167,7 @@ func isStructural(call *expr.Call, c *expr.Const, text string) bool {
 	})
 	switch name := call.Func.Name; name {
 	case "date_trunc", "date_part", "extract", "timezone":
-		return expr.AsWritten(call.Args[0]) == expr.Expr(c)
+		return expr.StripImplicitCasts(call.Args[0]) == expr.Expr(c)
 	case "setweight":
 		return !first && len(text) == 1
 	case "left", "right", "substr", "substring", "split_part", "round", "trunc", "array_length", "varchar", "bpchar", "numeric":

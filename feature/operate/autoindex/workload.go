@@ -177,7 +177,7 @@ func (a *analysis) loadQueries() (err error) {
 
 func (a *analysis) readsRemote(q *query) bool {
 	return slices.ContainsFunc(q.relations, func(r *desc.Relation) bool {
-		return slices.ContainsFunc(r.Family(a.catalog), func(member *desc.Relation) bool { return member.Source != nil })
+		return slices.ContainsFunc(r.InheritanceTree(a.catalog), func(member *desc.Relation) bool { return member.Source != nil })
 	})
 }
 

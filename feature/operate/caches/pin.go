@@ -16,7 +16,7 @@ func pinnedRows(s ext.Session, _ ext.Row) (list []ext.Row, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	for o := range snapshot.Own() {
+	for o := range snapshot.LocalObjects() {
 		if r, _ := o.(*desc.Relation); cachecontrol.Pinned(r) {
 			list = append(list, ext.Row{int64(r.OID), r.Name})
 		}

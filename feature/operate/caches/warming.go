@@ -63,7 +63,7 @@ func forecastRows(s ext.Session, _ func(string) bool) (list []ext.Row, _ error) 
 		return nil, err
 	}
 	relations := map[kv.StorageID]*desc.Relation{}
-	for o := range snapshot.Own() {
+	for o := range snapshot.LocalObjects() {
 		// A primary key is stored in its table.
 		if r, ok := o.(*desc.Relation); ok && (r.Index == nil || relations[kv.StorageID(r.Storage)] == nil) {
 			relations[kv.StorageID(r.Storage)] = r

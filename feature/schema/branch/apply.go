@@ -124,7 +124,7 @@ func (m *merge) runStep(step schemadiff.Step) error {
 func (m *merge) settleEnums() error {
 	for o := range m.r.x.Writer.Snapshot().All(desc.ClassType) {
 		if t := o.(*desc.Type); slices.ContainsFunc(t.Labels, func(l types.Label) bool { return l.New }) {
-			if err := m.r.x.Replace(t.ID(), t.Settled()); err != nil {
+			if err := m.r.x.Replace(t.ID(), t.AsCommitted()); err != nil {
 				return err
 			}
 		}

@@ -170,7 +170,7 @@ func reshaped(a, b columnType) bool {
 // eachChange visits the rows that a table and its descendants have changed since a state, which may be empty, until visit reports false.
 // It passes the position of a column.
 func (t *tableState) eachChange(since state, column string, visit func(p *tablePair, position int, c change) bool) error {
-	for _, member := range t.Desc.Family(t.state.catalog) {
+	for _, member := range t.Desc.InheritanceTree(t.state.catalog) {
 		if member.Kind != desc.Table || member.Persistence == desc.Temp || withRows(member) == nil {
 			continue
 		}
@@ -233,7 +233,7 @@ func (t *tableState) typeAt(position int) columnType {
 	if typ.Root() != typ {
 		mod = typ.BaseMod
 	}
-	return columnType{typ.Undomained(), mod, t}
+	return columnType{typ.BaseType(), mod, t}
 }
 
 // same compares by name, since a merge gives the types that it creates new OIDs.

@@ -54,7 +54,7 @@ func Layout(s ext.Session, c catalog.Snapshot, subjects *desc.Relation) (string,
 	}
 	l, leading := layout{Origin: origin, Table: subjects.OID}, leadingTo(c, subjects, nil)
 	for _, oid := range slices.Sorted(maps.Keys(leading)) {
-		for _, rel := range c.Relation(oid).Family(c) {
+		for _, rel := range c.Relation(oid).InheritanceTree(c) {
 			for _, k := range owningKeys(c, rel, nil) {
 				if target := c.Relation(k.Target); k.OID != 0 && k.Parent == 0 && partitionRoot(c, rel).OID == oid && leading[partitionRoot(c, target).OID] {
 					l.Keys = append(l.Keys, recordedKey{recordedColumns{rel.OID, namesOf(rel, k.Columns), k.Columns},

@@ -383,7 +383,7 @@ func tablesOfSubjects(c catalog.Snapshot, subjects []subject, borrowed []Borrowe
 		}
 	}
 	for oid := range roots {
-		for _, rel := range append(derived.Copies(c, c.Relation(oid), ""), c.Relation(oid).Family(c)...) {
+		for _, rel := range append(derived.Copies(c, c.Relation(oid), ""), c.Relation(oid).InheritanceTree(c)...) {
 			all[rel.OID] = true
 		}
 	}

@@ -18,7 +18,7 @@ import (
 func versioned(c catalog.Snapshot) (map[desc.ID]desc.Object, error) {
 	temporary := temporaryObjects(c)
 	objects := map[desc.ID]desc.Object{}
-	for o := range c.Own() {
+	for o := range c.LocalObjects() {
 		id := o.ID()
 		if temporary[id] || id.Class == desc.ClassSubscription || id.Class == desc.ClassSubscribedTable || desc.CommentedClass(id.Class) == desc.ClassSubscription {
 			continue
@@ -30,7 +30,7 @@ func versioned(c catalog.Snapshot) (map[desc.ID]desc.Object, error) {
 				}
 			}
 			r = r.Clone()
-			r.Stored()
+			r.MarkStored()
 			r.Since, r.Before = 0, nil
 			r.Children = slices.DeleteFunc(r.Children, func(oid types.OID) bool { return temporary[desc.ID{Class: desc.ClassRelation, OID: oid}] })
 			o = r
@@ -134,7 +134,7 @@ func ownerOf(c catalog.Snapshot, o desc.Object) types.OID {
 	on := func(id desc.ID) types.OID {
 		if holder := c.Get(id.Class, id.OID); holder != nil {
 			return ownerOf(c, holder)
-		} else if r := c.Holder(id.OID); r != nil {
+		} else if r := c.OwningRelation(id.OID); r != nil {
 			return r.Owner
 		}
 		return desc.Superuser

@@ -19,7 +19,7 @@ func hasOIDs(t *types.Type) bool {
 	if t == nil {
 		return false
 	}
-	t = t.Undomained()
+	t = t.BaseType()
 	return t.OID < desc.FirstUser && (t.Name == "oid" || strings.HasPrefix(t.Name, "reg")) || hasOIDs(t.Elem) || hasOIDs(t.Subtype) ||
 		slices.ContainsFunc(t.Fields, func(f types.Field) bool { return hasOIDs(f.Type) })
 }
@@ -56,7 +56,7 @@ func (m *merge) checkOIDs(w *tableWriter) error {
 // knownOIDs returns a function that reports whether a catalog has an OID: of an object, or of a part such as a row type or a constraint.
 func knownOIDs(c catalog.Snapshot) func(types.OID) bool {
 	oids := map[types.OID]bool{}
-	for o := range c.Own() {
+	for o := range c.LocalObjects() {
 		oids[o.ID().OID] = true
 		if t, ok := o.(*desc.Type); ok {
 			for _, l := range t.Labels {
@@ -64,5 +64,5 @@ func knownOIDs(c catalog.Snapshot) func(types.OID) bool {
 			}
 		}
 	}
-	return func(oid types.OID) bool { return oids[oid] || c.Type(oid) != nil || c.Holder(oid) != nil }
+	return func(oid types.OID) bool { return oids[oid] || c.Type(oid) != nil || c.OwningRelation(oid) != nil }
 }

@@ -172,7 +172,7 @@ func (m *merge) comparePartitions(view *desc.Relation) (overlap, conflict bool, 
 		if table == nil {
 			continue
 		}
-		for _, base := range table.Family(m.base.catalog)[1:] {
+		for _, base := range table.InheritanceTree(m.base.catalog)[1:] {
 			ours, theirs := counterpart(base, m.base.catalog, m.ours.catalog), counterpart(base, m.base.catalog, m.theirs.catalog)
 			if theirs != nil && len(theirs.Parents) > 0 {
 				continue

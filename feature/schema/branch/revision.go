@@ -239,7 +239,7 @@ func (r *repository) open(rev revision) (st state, err error) {
 		st.catalog, err = r.s.Catalog() // descriptors are written at the commit
 		return st, err
 	}
-	if st.catalog, err = catalogs.Then(r.ctx, st.view, database); err != nil {
+	if st.catalog, err = catalogs.SnapshotAt(r.ctx, st.view, database); err != nil {
 		return st, err
 	}
 	st.catalog = st.catalog.At(r.catalog.Level())

@@ -195,7 +195,7 @@ func (t *tableState) find(stored []byte, other row, positions []int) (row, error
 	for _, k := range t.Key {
 		v := t.values[k.Number-1]
 		v.Init(v.Type, 1)
-		if format.ParseText(t.style, v.Type.Undomained(), -1, other.at(positions[k.Number-1]).text, v, 0) != nil {
+		if format.ParseText(t.style, v.Type.BaseType(), -1, other.at(positions[k.Number-1]).text, v, 0) != nil {
 			return nil, nil // no row can have that key
 		}
 	}

@@ -82,7 +82,7 @@ func (t *result) addTable(prefix string, st state, rel *desc.Relation) {
 		if c.Dropped {
 			continue
 		}
-		typ := st.catalog.Type(c.Type).Undomained()
+		typ := st.catalog.Type(c.Type).BaseType()
 		if typ.OID >= desc.FirstUser {
 			typ = types.Text
 		}

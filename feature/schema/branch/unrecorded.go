@@ -32,7 +32,7 @@ func (m *merge) checkUnrecorded(base *tableState, i int, changer, writer descend
 // storageChanges reports whether a table or one of its partitions has another storage than in the base, and whether the two
 // lack a common ancestor, as after every conversion.
 func (m *merge) storageChanges(d descendant) (moved, rewritten bool) {
-	for _, member := range d.Desc.Family(d.state.catalog) {
+	for _, member := range d.Desc.InheritanceTree(d.state.catalog) {
 		if old := counterpart(member, d.state.catalog, m.base.catalog); withRows(member) != nil && old != nil && old.Storage != member.Storage {
 			root := m.r.txn.Forks().Root
 			moved, rewritten = true, rewritten || root(kv.StorageID(member.Storage)) != root(kv.StorageID(old.Storage))

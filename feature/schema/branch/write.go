@@ -85,7 +85,7 @@ func (w *tableWriter) mapColumns() error {
 	var all []targetColumn
 	covered := map[int]bool{}
 	for i := range w.target.Columns {
-		c := targetColumn{Column: &w.target.Columns[i], typ: target.Types[i].Undomained(), ours: -1, theirs: -1}
+		c := targetColumn{Column: &w.target.Columns[i], typ: target.Types[i].BaseType(), ours: -1, theirs: -1}
 		if w.ours != nil && i < len(w.ours.Desc.Columns) {
 			if c.ours, c.theirs = i, w.theirsOfOurs[i]; c.Dropped && c.theirs >= 0 && !w.theirs.Desc.Columns[c.theirs].Generated {
 				return errState("cannot merge table %s: column \"%s\" would lose its values", w.tableMerge.name, w.ours.Desc.Columns[i].Name)

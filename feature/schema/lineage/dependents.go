@@ -55,7 +55,7 @@ func (m *impact) loadCatalog() error {
 		if err := row.Scan(&on.Class, &on.OID, &on.Sub, &id.Class, &id.OID, &id.Sub); err != nil {
 			return err
 		}
-		if r := m.catalog.Holder(id.OID); id.Class == desc.ClassRewrite && r != nil && r.View != nil && r.View.RuleOID == id.OID {
+		if r := m.catalog.OwningRelation(id.OID); id.Class == desc.ClassRewrite && r != nil && r.View != nil && r.View.RuleOID == id.OID {
 			id = r.ID()
 		}
 		if r := m.catalog.Relation(on.OID); on.Class == desc.ClassRelation && r != nil {
@@ -134,7 +134,7 @@ func (m *impact) shows(id desc.ID) bool {
 	case *desc.TriggerDef:
 		return m.visible.Column(m.catalog.Relation(o.Table), 0)
 	case nil:
-		if r := m.catalog.Holder(id.OID); r != nil {
+		if r := m.catalog.OwningRelation(id.OID); r != nil {
 			return m.visible.Column(r, 0)
 		}
 	default:

@@ -76,7 +76,7 @@ func resumeDelivery(ctx context.Context, h ext.Host) {
 }
 
 func (n *state) loadEvents(ctx context.Context, s ext.Session) error {
-	if n.host == nil || s.Env().Activity.Isolated() { // the store is closing, or the node follows
+	if n.host == nil || s.Env().Activity.IsFollower() { // the store is closing, or the node follows
 		return nil
 	}
 	n.committed(ctx, &commit{}) // gives the workers their context

@@ -148,8 +148,8 @@ func (s scope) output(targets []logical.Target, columns []sources) *result {
 // conditionKind tells the join conditions in WHERE, which compare columns of two FROM items, from filters.
 func (s scope) conditionKind(condition expr.Expr) kind {
 	if call, ok := condition.(*expr.Call); ok && call.Operator != 0 && len(call.Args) == 2 {
-		left, _ := expr.AsWritten(call.Args[0]).(*expr.Column)
-		right, _ := expr.AsWritten(call.Args[1]).(*expr.Column)
+		left, _ := expr.StripImplicitCasts(call.Args[0]).(*expr.Column)
+		right, _ := expr.StripImplicitCasts(call.Args[1]).(*expr.Column)
 		if left != nil && right != nil && s.columns[left.ID].item != s.columns[right.ID].item {
 			return join
 		}

@@ -32,7 +32,7 @@ func (s scope) expr(to sources, k kind, list ...expr.Expr) {
 
 func (s scope) node(to sources, k kind, e expr.Expr) {
 	computed := k.over(transformation)
-	switch e := expr.AsWritten(e).(type) {
+	switch e := expr.StripImplicitCasts(e).(type) {
 	case *expr.Column:
 		b := s.columns[e.ID]
 		if s.add(to, b.sources, k); b.stored {
@@ -147,7 +147,7 @@ func runsText(f *function.Func) bool {
 
 // resultColumns returns the columns of a routine's result. A scalar has one without a name.
 func resultColumns(f *function.Func) []types.Field {
-	if t := f.Return.Undomained(); t.Kind == types.Composite {
+	if t := f.Return.BaseType(); t.Kind == types.Composite {
 		return t.Fields
 	} else if fields := f.Results(); len(fields) > 0 {
 		return fields
@@ -188,7 +188,7 @@ func (s scope) tableFunction(f logical.FunctionCall) []sources {
 			if len(e.Args) == 0 { // a built-in view
 				continue
 			}
-			if path, ok := expr.AsWritten(e.Args[0]).(*expr.Const); ok && path.T == types.Text && !path.Value.Null(0) && i < len(e.Columns) {
+			if path, ok := expr.StripImplicitCasts(e.Args[0]).(*expr.Const); ok && path.T == types.Text && !path.Value.Null(0) && i < len(e.Columns) {
 				columns[i] = only(node{Class: fileClass, Name: files.Redacted(path.Value.String(0)), Field: e.Columns[i].Name}, identity)
 			}
 		case *expr.Call:

@@ -239,7 +239,7 @@ func resume(ctx context.Context, h ext.Host) {
 		var runs []run
 		err := inAnyDatabase(ctx, h, func(s ext.Session) error {
 			c, err := s.Catalog()
-			if err != nil || s.Env().Activity.Isolated() { // the node follows
+			if err != nil || s.Env().Activity.IsFollower() { // the node follows
 				return err
 			}
 			databases, err := sweepShared(s, c)

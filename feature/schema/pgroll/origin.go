@@ -37,7 +37,7 @@ func changeOrigins(r *runner, table, from, to string, change func(from, to *desc
 	if r.fail(err); err != nil {
 		return
 	}
-	for _, rel := range root.Family(c) {
+	for _, rel := range root.InheritanceTree(c) {
 		rel = rel.Clone()
 		_, source := rel.Column(from)
 		if _, target := rel.Column(to); source.Origin+target.Origin != "" {

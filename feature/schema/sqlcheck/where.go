@@ -69,7 +69,7 @@ func unfilteredQuery(s ext.Session, p ext.Planning) string {
 		}
 		changes = changes || q.Change != nil
 	}
-	if p.Query.ByRules() || changes && slices.ContainsFunc(p.Query.Uses, func(u logical.Use) bool {
+	if p.Query.RewrittenByRules() || changes && slices.ContainsFunc(p.Query.Uses, func(u logical.Use) bool {
 		r := p.Catalog.Relation(u.Relation)
 		return r != nil && (r.View != nil || len(r.Rules) > 0)
 	}) {

@@ -76,7 +76,7 @@ func (x *structure) analyze(ctx context.Context, t *types.Type, value []byte) bm
 			}
 		}
 	}
-	if t = t.Undomained(); !t.IsArray() {
+	if t = t.BaseType(); !t.IsArray() {
 		add(string(value))
 	} else if a, err := array.Decode(value, t.Elem); err == nil {
 		for i := range a.N {

@@ -40,7 +40,9 @@ type memo struct {
 
 func failf(format string, args ...any) error { return pgerr.Newf(pgerr.InternalError, format, args...) }
 
-func (c *call) noticef(format string, args ...any) { c.Env.Format.Tell(newNotice(format, args...)) }
+func (c *call) noticef(format string, args ...any) {
+	c.Env.Format.SendNotice(newNotice(format, args...))
+}
 
 func newNotice(format string, args ...any) *pgerr.Error {
 	notice := pgerr.Newf("00000", format, args...)

@@ -42,7 +42,7 @@ func parseSignature(text string) (s signature) {
 	if s.has("SETOF") {
 		s.result += " " + words[1]
 	}
-	for _, p := range function.Commas(s.parameters, '\'') {
+	for _, p := range function.SplitList(s.parameters, '\'') {
 		p, _, optional := strings.Cut(p, "=")
 		if words := strings.Fields(p); len(words) > 0 && words[0] != "OUT" {
 			if s.inputs = append(s.inputs, words[len(words)-1]); !optional {

@@ -149,7 +149,7 @@ func (c *call) transform(g *geo.Geometry, from, to *proj.System) error {
 		warning := pgerr.Newf("01000", "no transformation of the datum %q is known at this position", unshifted).
 			WithHint("The result has no datum shift and may be off by hundreds of metres. Set +towgs84 in spatial_ref_sys.proj4text.")
 		warning.Severity = "WARNING"
-		c.Env.Format.Tell(warning)
+		c.Env.Format.SendNotice(warning)
 	}
 	return err
 }

@@ -32,7 +32,7 @@ func digest(s ext.Session, columns string, values []*vector.Vector, i int) ([]by
 	for _, v := range values {
 		var data []byte
 		var err error
-		switch t := v.Type.Undomained(); {
+		switch t := v.Type.BaseType(); {
 		case v.Null(i):
 			fmt.Fprint(h, "-")
 			continue

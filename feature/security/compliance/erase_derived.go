@@ -18,7 +18,7 @@ import (
 func (g *graph) eraseCopies(deleted map[string]int64) ([]residue, error) {
 	var views, retained, errorTables, compressed []string
 	for _, t := range g.tables {
-		for _, r := range t.Relation.Family(g.catalog) {
+		for _, r := range t.Relation.InheritanceTree(g.catalog) {
 			if r.Compressed() {
 				compressed = append(compressed, ext.QualifiedName(g.catalog, r))
 			}

@@ -102,7 +102,7 @@ func sharedGraph(s ext.Session, c catalog.Snapshot, subjects *desc.Relation) (*g
 // withCopies returns the tables with their partitions, and what is derived from them.
 func (g *graph) withCopies() (list []*desc.Relation) {
 	for _, t := range g.tables {
-		list = slices.Concat(list, t.Family(g.catalog), derived.Copies(g.catalog, t.Relation, ""))
+		list = slices.Concat(list, t.InheritanceTree(g.catalog), derived.Copies(g.catalog, t.Relation, ""))
 	}
 	return list
 }
@@ -276,7 +276,7 @@ func (g *graph) refersToOther(alias string, except *link, path ...*table) string
 // unlinked returns the partitions and inheritance children of a link's table that have no foreign key on its columns.
 func (g *graph) unlinked(l *link) []*desc.Relation {
 	covered := withPartitions(g.catalog, g.catalog.Relation(l.declaredOn.OID))
-	return slices.DeleteFunc(l.child.Family(g.catalog), func(r *desc.Relation) bool {
+	return slices.DeleteFunc(l.child.InheritanceTree(g.catalog), func(r *desc.Relation) bool {
 		return r.Partition != nil || slices.Contains(covered, r) || slices.ContainsFunc(r.ForeignKeys, func(k desc.ForeignKey) bool {
 			return !k.Guard && slices.Equal(columnNames(r, k.Columns), l.columns)
 		})

@@ -48,7 +48,7 @@ func ownedTable(s ext.Session, regclass string) (*desc.Relation, catalog.Snapsho
 // checkPolicy checks that a table's owner can delete all rows that a column makes old.
 func checkPolicy(c catalog.Snapshot, r *desc.Relation, name string) error {
 	if _, column := r.Column(name); column == nil ||
-		!slices.Contains([]types.OID{types.OIDDate, types.OIDTimestamp, types.OIDTimestamptz}, c.Type(column.Type).Undomained().OID) {
+		!slices.Contains([]types.OID{types.OIDDate, types.OIDTimestamp, types.OIDTimestamptz}, c.Type(column.Type).BaseType().OID) {
 		return pgerr.Newf(pgerr.UndefinedColumn, "table \"%s\" has no date or timestamp column \"%s\"", r.Name, name)
 	}
 	return cmp.Or(refuseInheritance(r), checkUnfiltered(c, r.Owner, r))

@@ -44,7 +44,7 @@ func checkUnheld(s ext.Session, key string, table types.OID, columns string) err
 	if err := json.Unmarshal([]byte(columns), &names); err != nil {
 		return err
 	}
-	for _, member := range t.Family(c) { // a hold finds later rows by their foreign keys
+	for _, member := range t.InheritanceTree(c) { // a hold finds later rows by their foreign keys
 		for _, k := range member.ForeignKeys {
 			for _, number := range k.Columns {
 				if name := member.ColumnName(number); t.Number(name) != 0 {

@@ -126,7 +126,7 @@ func (r *rule) validate(before, c catalog.Snapshot, t *desc.Relation) error {
 			return refuse("Column \"%s\" must exist, be neither encrypted nor generated, and have one of the types %s.", name, strings.Join(stable, ", "))
 		}
 	}
-	for _, member := range t.Family(c) {
+	for _, member := range t.InheritanceTree(c) {
 		if conflict := r.conflict(before, c, member); conflict != "" {
 			return refuse("%s", conflict)
 		}

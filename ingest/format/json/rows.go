@@ -253,4 +253,4 @@ func short(b []byte) []byte {
 	return bytes.ToValidUTF8(b, []byte("?"))
 }
 
-func isJSON(t *types.Type) bool { return t.Undomained() == types.JSONB || t.Undomained() == types.JSON }
+func isJSON(t *types.Type) bool { return t.BaseType() == types.JSONB || t.BaseType() == types.JSON }

@@ -9,7 +9,7 @@ import (
 
 // Checker returns a function that fails for the values of a column that Parquet cannot hold. A writer cannot go on after such a value.
 func Checker(c ingest.Column, values *format.Context) func(v *vector.Vector, row int) error {
-	if t := c.Type.Undomained(); t.Category != 'D' && t != types.NumericType && !t.IsArray() && t.Kind != types.Composite {
+	if t := c.Type.BaseType(); t.Category != 'D' && t != types.NumericType && !t.IsArray() && t.Kind != types.Composite {
 		return func(*vector.Vector, int) error { return nil }
 	}
 	b := &shredder{values: values, named: map[string]types.OID{}}

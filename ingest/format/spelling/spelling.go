@@ -70,7 +70,7 @@ const (
 
 // ClassOf returns the class of a type. values may be nil.
 func ClassOf(t *types.Type, values *format.Context) Class {
-	if t = t.Undomained(); t.OID >= types.FirstUser || t.Name == "money" && values != nil && values.Locales.Monetary != nil { // lc_monetary decides
+	if t = t.BaseType(); t.OID >= types.FirstUser || t.Name == "money" && values != nil && values.Locales.Monetary != nil { // lc_monetary decides
 		return None
 	}
 	switch t.Name {

@@ -295,7 +295,7 @@ func (l *Attempt) verifier(user string, r *desc.Role, method string) (verifier, 
 		return "", "User \"" + user + "\" has no password assigned."
 	case r.ValidUntil != nil && *r.ValidUntil <= int64(datetime.TimestampOf(l.Clock.Now())):
 		return "", "User \"" + user + "\" has an expired password."
-	case method == "scram-sha-256" && !auth.Usable(r.Password):
+	case method == "scram-sha-256" && !auth.IsSCRAM(r.Password):
 		return "", "User \"" + user + "\" does not have a valid SCRAM secret."
 	}
 	return r.Password, ""

@@ -110,7 +110,7 @@ func hasSideEffects(q *logical.Query) (found bool) {
 			if sub, ok := e.(*expr.Subquery); ok {
 				within(sub.Query.(*logical.Query))
 			}
-			found = found || expr.CallsItself(e, (*function.Func).Acts)
+			found = found || expr.NodeCalls(e, (*function.Func).HasSideEffects)
 			return !found
 		})
 	}, within)

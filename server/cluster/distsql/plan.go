@@ -97,7 +97,7 @@ func (co Coordinator) newPlanner(snapshot catalog.Snapshot, b *bind.Binder, q *l
 // without fragments.
 func (h *planner) visitStatement() {
 	q := h.whole
-	if q.Change != nil && slices.ContainsFunc(q.Change.Table.Relation.Family(h.snapshot), func(r *desc.Relation) bool { return len(r.Triggers) > 0 || r.Source != nil }) {
+	if q.Change != nil && slices.ContainsFunc(q.Change.Table.Relation.InheritanceTree(h.snapshot), func(r *desc.Relation) bool { return len(r.Triggers) > 0 || r.Source != nil }) {
 		return
 	}
 	if top := topQuery(q); top.Change == nil {

@@ -20,7 +20,7 @@ const mixed = ^uint32(0)
 
 // leaves returns the relations that store a table's rows.
 func leaves(snapshot catalog.Snapshot, table *desc.Relation) []*desc.Relation {
-	return slices.DeleteFunc(table.Family(snapshot), func(r *desc.Relation) bool { return r.Partition != nil })
+	return slices.DeleteFunc(table.InheritanceTree(snapshot), func(r *desc.Relation) bool { return r.Partition != nil })
 }
 
 func distributions(snapshot catalog.Snapshot, m *placement.Map) fragment.Distributions {
@@ -64,7 +64,7 @@ func hasStableTrigger(snapshot catalog.Snapshot, table types.OID) bool {
 	if r == nil {
 		return false
 	}
-	for _, member := range r.Family(snapshot) {
+	for _, member := range r.InheritanceTree(snapshot) {
 		for _, oid := range member.Triggers {
 			trigger := snapshot.Get(desc.ClassTrigger, oid).(*desc.TriggerDef)
 			if f, ok := snapshot.Get(desc.ClassProc, trigger.Function).(*desc.Function); ok && f.Volatility != 0 {

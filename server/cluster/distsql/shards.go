@@ -72,7 +72,7 @@ func (h *planner) definitionsCommitted() bool {
 		if r == nil || committed.Relation(r.OID) == nil && r.View == nil || r.Kind == desc.MatView { // shardRequest keeps these out of fragments
 			return false
 		}
-		return slices.ContainsFunc(r.Family(h.snapshot), func(r *desc.Relation) bool { return committed.Relation(r.OID) != r })
+		return slices.ContainsFunc(r.InheritanceTree(h.snapshot), func(r *desc.Relation) bool { return committed.Relation(r.OID) != r })
 	})
 }
 

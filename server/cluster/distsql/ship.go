@@ -66,7 +66,7 @@ func (co Coordinator) Ship(snapshot catalog.Snapshot, b *bind.Binder, q *logical
 	}
 	s := &Shipment{Coordinator: co, snapshot: snapshot}
 	target := q.Change.Table.Relation
-	for _, member := range target.Family(snapshot) {
+	for _, member := range target.InheritanceTree(snapshot) {
 		if !s.canWrite(h, q, member) {
 			return nil
 		}
@@ -113,7 +113,7 @@ func (s *Shipment) canWrite(h *planner, q *logical.Query, r *desc.Relation) bool
 	for _, oid := range r.Indexes {
 		x := s.snapshot.Relation(oid)
 		written := inserts || deletes || slices.ContainsFunc(x.Index.Keys, func(k desc.IndexKey) bool { return updated(k.Column) })
-		if x.Index.Unique && !x.Index.Immediate || r.Excluding(oid) != nil || access.Ranked(x.Index.Method) != nil || x.Index.HasDerivedKey() ||
+		if x.Index.Unique && !x.Index.Immediate || r.ExclusionConstraint(oid) != nil || access.Ranked(x.Index.Method) != nil || x.Index.HasDerivedKey() ||
 			written && (scattered(s.snapshot, shard.Of(s.env.Txn).Placement(), x) || x.Index.Unique && x.Index.Parent != 0 && !deletes) {
 			return false
 		}

@@ -209,7 +209,7 @@ func (b *State) CheckSameStorage(snapshot catalog.Snapshot, uses []logical.Use) 
 		if table == nil {
 			continue
 		}
-		for _, now := range table.Family(snapshot) {
+		for _, now := range table.InheritanceTree(snapshot) {
 			if then := b.AtSnapshot.Relation(now.OID); then != nil && (then.Storage != now.Storage || then.Leaving != now.Leaving) {
 				return pgerr.Newf(pgerr.TRSerializationFailure, "could not serialize access because \"%s\" was rewritten after the snapshot", now.Name)
 			}

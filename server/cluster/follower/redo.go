@@ -29,13 +29,13 @@ type Node struct {
 
 // NewWatcher returns what applies redone commits to a Node.
 func NewWatcher(n Node) kv.Watcher {
-	return &redone{node: n, catalog: store.Redone{Store: n.Catalog}, counts: map[kv.StorageID]tablestats.Delta{}}
+	return &redone{node: n, catalog: store.ReplayedChanges{Store: n.Catalog}, counts: map[kv.StorageID]tablestats.Delta{}}
 }
 
 // redone keeps the engine's memory up with the commits that a follower redoes (kv.Watcher).
 type redone struct {
 	node    Node
-	catalog store.Redone
+	catalog store.ReplayedChanges
 	counts  map[kv.StorageID]tablestats.Delta
 	moment  *distsql.Snapshot  // that the commit is, or nil
 	written kv.StorageID       // by the last step

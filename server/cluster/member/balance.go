@@ -107,13 +107,13 @@ func (m *Member) pollLoads(ctx context.Context) {
 	calls.Wait()
 }
 
-// CarryTo opens a link for proxying a read-only session to another node. It survives a change of leader.
-func (m *Member) CarryTo(ctx context.Context, id uint64) (*Carrier, error) {
+// DialSession opens a link for proxying a read-only session to another node. It survives a change of leader.
+func (m *Member) DialSession(ctx context.Context, id uint64) (*ProxyLink, error) {
 	c, err := m.dial(ctx, id, link.Session)
 	if err != nil {
 		return nil, err
 	}
-	return &Carrier{c, m.CloseWithPeer(c)}, nil
+	return &ProxyLink{c, m.CloseWithPeer(c)}, nil
 }
 
 // CloseWithPeer closes a link once gossip has lost the other node for some time. Followers exchange no Raft messages by which

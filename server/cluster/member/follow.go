@@ -44,9 +44,9 @@ func (t tenure) Await(ctx context.Context, ticket uint64, d kv.Durability) error
 	return t.Tenure.Await(ctx, ticket, stage)
 }
 
-// sure returns the leadership check that precedes each statement on a leader. It ensures that the statement sees everything
+// leadershipCheck returns the leadership check that precedes each statement on a leader. It ensures that the statement sees everything
 // that a follower may have shown. After the term has ended it returns the error of a closed store, which ends the session.
-func sure(t *consensus.Tenure, s Store) func(context.Context) error {
+func leadershipCheck(t *consensus.Tenure, s Store) func(context.Context) error {
 	return func(ctx context.Context) error {
 		err := t.Sure(ctx)
 		if err == nil {
@@ -278,7 +278,7 @@ func (m *replica) step(ctx, waiting context.Context, s *serving) error {
 
 // lead makes a store the leader's.
 func (m *replica) lead(ctx context.Context, s *serving, t *consensus.Tenure, first kv.LogEntry) error {
-	err := s.Lead(func() error { return s.Replica().Lead(ctx, tenure{t}, first) }, sure(t, s.Store))
+	err := s.Lead(func() error { return s.Replica().Lead(ctx, tenure{t}, first) }, leadershipCheck(t, s.Store))
 	if err != nil && !over(t) {
 		return fmt.Errorf("%w: become the leader: %w", kv.ErrClosed, err)
 	}

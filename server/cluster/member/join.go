@@ -147,8 +147,8 @@ func apply(ctx context.Context, end *link.End, host, token string, o Options) (a
 	return a, link.Receive(c, &a)
 }
 
-// letIn handles a request to join.
-func (m *Member) letIn(c *link.Conn) {
+// serveJoin handles a request to join.
+func (m *Member) serveJoin(c *link.Conn) {
 	ctx, cancel := context.WithTimeout(m.life, m.Patience())
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { _ = c.SetReadDeadline(time.Unix(1, 0)) })()

@@ -380,7 +380,7 @@ func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 	from := consensus.ID(c.Peer)
 	switch {
 	case c.Purpose == link.Join:
-		m.letIn(c)
+		m.serveJoin(c)
 	case c.Purpose == link.Keys:
 		m.serveKeys(c)
 	case c.Purpose == link.Log: // a removed member is served too, so that it learns of its removal
@@ -406,7 +406,7 @@ func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 	case c.Purpose == link.Repair:
 		m.serveSnapshot(c)
 	case c.Purpose == link.Share:
-		m.doShares(c)
+		m.serveFragments(c)
 	case c.Purpose == link.Packets, c.Purpose == link.Gossip:
 		m.gossip.Serve(c)
 	}

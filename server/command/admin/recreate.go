@@ -168,7 +168,7 @@ func (m *tableRestore) role(oid types.OID) (*desc.Role, error) {
 // refuseOrphanedCode refuses a table whose owner is gone if its indexes or statistics call user code. The table would belong to
 // the caller, and maintenance would run that code as a superuser.
 func (m *tableRestore) refuseOrphanedCode(root *desc.Relation) error {
-	for _, r := range root.Family(m.then) {
+	for _, r := range root.InheritanceTree(m.then) {
 		if owner, err := m.role(r.Owner); err != nil {
 			return err
 		} else if owner == nil && maintainsUserCode(m.then, r) {
@@ -421,7 +421,7 @@ func (m *tableRestore) refuseSubscribed(r *desc.Relation) error {
 	for o := range m.then.All(desc.ClassSubscribedTable) {
 		t := o.(*desc.SubscribedTable)
 		subscription, exists := m.before.Get(desc.ClassSubscription, t.Subscription).(*desc.Subscription)
-		if exists && slices.ContainsFunc(r.Family(m.then), func(member *desc.Relation) bool { return member.OID == t.Relation }) {
+		if exists && slices.ContainsFunc(r.InheritanceTree(m.then), func(member *desc.Relation) bool { return member.OID == t.Relation }) {
 			return pgerr.Unsupported("restoring table \"%s\" of subscription \"%s\" under its own name", r.Name, subscription.Name).
 				WithDetail("The table would lack the publisher's changes since then.").
 				WithHint("Restore it under a new name. To replicate it again, create an empty table and use ALTER SUBSCRIPTION ... REFRESH PUBLICATION.")

@@ -54,22 +54,22 @@ func appendLossless(line []byte, env *Env, column string, v *vector.Vector, row 
 	return env.AppendJSON(line, literal, 0)
 }
 
-func isJSON(t *types.Type) bool { return t.Undomained() == types.JSON || t.Undomained() == types.JSONB }
+func isJSON(t *types.Type) bool { return t.BaseType() == types.JSON || t.BaseType() == types.JSONB }
 
 func mayLose(t *types.Type) bool {
-	t = t.Undomained()
+	t = t.BaseType()
 	return t.IsArray() || t.Kind == types.Composite || isJSON(t)
 }
 
 // lossAt describes what a value loses, or returns "". The writer reports one that cannot be decoded.
 func lossAt(env *Env, v *vector.Vector, row int, asJSON bool) (loss string) {
-	switch t := v.Type.Undomained(); {
+	switch t := v.Type.BaseType(); {
 	case v.Null(row):
 	case t.Name == "int2vector" || t.Name == "oidvector": // their lower bound is always 0
 	case t.IsArray():
 		if _, dims, _ := array.Header(v.Bytes(row)); slices.ContainsFunc(dims, func(d array.Dim) bool { return d.Lower != 1 }) {
 			return "an array whose lower bound the format does not keep"
-		} else if asJSON && len(dims) > 1 && (isJSON(t.Elem) || t.Elem.Undomained().IsArray()) {
+		} else if asJSON && len(dims) > 1 && (isJSON(t.Elem) || t.Elem.BaseType().IsArray()) {
 			return "an array whose dimensions the format does not distinguish from its elements"
 		}
 		if mayLose(t.Elem) {

@@ -63,7 +63,7 @@ func Run(ctx context.Context, env *Env, sql string, st *parser.Statement) (strin
 	change, err := define(ctx, env, sql, st.Node)
 	if err != nil {
 		if st.Node.GetCreateFunctionStmt() != nil {
-			call.PlaceInBody(sql, err)
+			call.LocateErrorInBody(sql, err)
 		}
 		return "", err
 	}

@@ -154,7 +154,7 @@ func (ev *State) fire(ctx context.Context, h *command, event string) error {
 	for _, t := range list {
 		ev.env.Eval.Context = ctx
 		fn := ev.env.Functions(snapshot).Func(t.Function)
-		if err := ev.env.Calls.Announce(fn, t.OID, event, h.tag); err != nil {
+		if err := ev.env.Calls.FireEventTrigger(fn, t.OID, event, h.tag); err != nil {
 			return err
 		}
 		ev.env.Txn.NextCommand()

@@ -89,7 +89,7 @@ func (l Locks) lockAs(ctx context.Context, snapshot catalog.Snapshot, rel *desc.
 	}
 	all := []*desc.Relation{rel}
 	if family {
-		all = rel.Family(snapshot)
+		all = rel.InheritanceTree(snapshot)
 	}
 	for _, rel := range all {
 		err := l.env.Txn.LockRelation(ctx, l.env.LockID(rel), mode, wait)

@@ -109,7 +109,7 @@ func (d *Run) skipForeignTable(relation types.OID) error {
 	if err != nil || snapshot.Relation(relation) == nil {
 		return err
 	}
-	for _, r := range snapshot.Relation(relation).Family(snapshot) {
+	for _, r := range snapshot.Relation(relation).InheritanceTree(snapshot) {
 		if r.Source != nil {
 			return dryrun.Skip("access foreign tables")
 		}

@@ -28,7 +28,7 @@ const (
 )
 
 func methodOf(a *expr.Aggregate) method {
-	if !a.Func.Own() || len(a.Args) > 1 || a.DistinctByOrder || a.Star && a.Func.Name != "count" {
+	if !a.Func.IsBuiltin() || len(a.Args) > 1 || a.DistinctByOrder || a.Star && a.Func.Name != "count" {
 		return recomputed
 	} else if a.Star {
 		return counted
@@ -55,7 +55,7 @@ func commutative(a *expr.Aggregate) bool {
 		return true
 	}
 	names := []string{"sum", "avg", "bit_and", "bit_or", "bit_xor", "stddev", "stddev_pop", "stddev_samp", "variance", "var_pop", "var_samp"}
-	return a.Func.Own() && slices.Contains(names, a.Func.Name) && a.Type().Phys != types.Float64 && a.Type().Phys != types.Float32
+	return a.Func.IsBuiltin() && slices.Contains(names, a.Func.Name) && a.Type().Phys != types.Float64 && a.Type().Phys != types.Float32
 }
 
 // accumulator maintains an aggregate that is not recomputed.

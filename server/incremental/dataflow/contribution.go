@@ -51,7 +51,7 @@ func (k *Contribution) AddRow(style *format.Context, columns []*types.Type, row 
 
 func newRow(columns []*types.Type) (values []*vector.Vector) {
 	for _, t := range columns {
-		values = append(values, vector.New(t.Undomained(), 1))
+		values = append(values, vector.New(t.BaseType(), 1))
 	}
 	return values
 }

@@ -76,7 +76,7 @@ const byClass = "comparison by a user-defined operator class"
 // admit refuses an expression whose value for a row could change, and adds it to the fingerprint.
 func (c *Circuit) admit(e expr.Expr, cols []logical.Col) {
 	e = substitute(e, func(e expr.Expr) expr.Expr { // always the view's owner; row policies use it
-		if call, ok := e.(*expr.Call); ok && call.Func.Own() && call.Func.Source == "current_user" {
+		if call, ok := e.(*expr.Call); ok && call.Func.IsBuiltin() && call.Func.Source == "current_user" {
 			return expr.NewConst(call.T, c.env.Eval.Names.CurrentUser())
 		}
 		return nil
@@ -85,7 +85,7 @@ func (c *Circuit) admit(e expr.Expr, cols []logical.Col) {
 	expr.Walk(e, func(e expr.Expr) bool {
 		c.describeNode(e, cols)
 		c.ReadsSettings = c.ReadsSettings || readsSettings(e)
-		expr.CallsItself(e, func(f *function.Func) bool {
+		expr.NodeCalls(e, func(f *function.Func) bool {
 			if c.describeFunction(f); f.Volatility != function.Immutable {
 				mutable = f.Name
 			}
@@ -105,7 +105,7 @@ func (c *Circuit) admit(e expr.Expr, cols []logical.Col) {
 
 // readsSettings reports whether a node may run a user's code or format a value.
 func readsSettings(e expr.Expr) bool {
-	foreign := func(f *function.Func) bool { return !f.Own() || f.HasBody() }
+	foreign := func(f *function.Func) bool { return !f.IsBuiltin() || f.HasBody() }
 	switch e := e.(type) {
 	case *expr.Column, *expr.Const, *expr.Case:
 		return false
@@ -118,7 +118,7 @@ func readsSettings(e expr.Expr) bool {
 			return true
 		}
 	}
-	return e.Type().Phys == types.Bytes || expr.CallsItself(e, foreign)
+	return e.Type().Phys == types.Bytes || expr.NodeCalls(e, foreign)
 }
 
 // evaluator computes expressions for a batch of changes. The vectors are valid until its next call.

@@ -28,10 +28,10 @@ func (c *Circuit) describeType(t *types.Type) {
 
 // describeFunction adds a function to the fingerprint, and the support functions of a user's aggregate.
 func (c *Circuit) describeFunction(f *function.Func) {
-	if !f.Own() {
+	if !f.IsBuiltin() {
 		c.Routines = append(c.Routines, f.OID)
 	}
-	if c.describe(f.Source, f.Body, f.Strict, f.Config); f.Agg == nil || f.Own() {
+	if c.describe(f.Source, f.Body, f.Strict, f.Config); f.Agg == nil || f.IsBuiltin() {
 		return
 	}
 	c.describe(f.Agg.Row)

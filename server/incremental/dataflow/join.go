@@ -77,7 +77,7 @@ func equiKeys(condition expr.Expr, left, right []logical.Col) (a, b expr.Expr) {
 		return nil, nil
 	}
 	collated := func(e expr.Expr) expr.Expr {
-		return &expr.Cast{Typing: expr.Typing{T: t, M: -1, C: call.Under()}, Arg: e, Method: expr.Relabel}
+		return &expr.Cast{Typing: expr.Typing{T: t, M: -1, C: call.InputCollation()}, Arg: e, Method: expr.Relabel}
 	}
 	return collated(a), collated(b)
 }

@@ -161,7 +161,7 @@ func (c *Circuit) window(in *stream, number int, spec logical.WindowSpec, target
 	var calls []logical.Target
 	for i, t := range targets {
 		w, _ := t.Expr.(*expr.Window)
-		if bound, found := c.bounds[t.ID]; found && last && w != nil && w.Func.Own() && w.Func.Name == "row_number" {
+		if bound, found := c.bounds[t.ID]; found && last && w != nil && w.Func.IsBuiltin() && w.Func.Name == "row_number" {
 			how.limit = bound // top-N in each partition
 		}
 		targets[i].Expr = substitute(t.Expr, func(e expr.Expr) expr.Expr {

@@ -30,7 +30,7 @@ const (
 )
 
 func summable(t *types.Type) bool {
-	return slices.Contains([]types.OID{types.OIDInt2, types.OIDInt4, types.OIDInt8, types.OIDNumeric, types.OIDFloat4, types.OIDFloat8}, t.Undomained().OID)
+	return slices.Contains([]types.OID{types.OIDInt2, types.OIDInt4, types.OIDInt8, types.OIDNumeric, types.OIDFloat4, types.OIDFloat8}, t.BaseType().OID)
 }
 
 func (s *sum) classify(class, weight int64) {

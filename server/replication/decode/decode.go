@@ -167,7 +167,7 @@ func (d *Decoder) table() (t *Table, err error) {
 	if known {
 		return t, nil
 	}
-	if r := d.txn.Catalog.Stored(uint32(d.storage)); r != nil && (r.Kind == desc.Table || d.WholeRows && (r.Maintenance() != desc.Manual || r.Windowed())) {
+	if r := d.txn.Catalog.RelationByStorage(uint32(d.storage)); r != nil && (r.Kind == desc.Table || d.WholeRows && (r.Maintenance() != desc.Manual || r.Windowed())) {
 		if t, err = openTable(d.txn.Catalog, r, &d.values, d.WholeRows); err != nil {
 			return nil, err
 		}

@@ -248,8 +248,8 @@ func (o *output) introduce(t *decode.Transaction, r *route) error {
 		if typ := t.Catalog.Type(r.as.Columns[n-1].Type); typ.OID >= firstUnknownType {
 			o.start(logicalrep.KindType)
 			o.int32(uint32(typ.OID))
-			o.schema(t.Catalog, typ.Undomained().Schema)
-			o.string(typ.Undomained().Name)
+			o.schema(t.Catalog, typ.BaseType().Schema)
+			o.string(typ.BaseType().Name)
 			if err := o.send(t, t.At); err != nil {
 				return err
 			}

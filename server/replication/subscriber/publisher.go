@@ -216,9 +216,9 @@ func (p *Publisher) copyTo(ctx context.Context, w io.Writer, table Name, query s
 	return nil
 }
 
-// makeUp returns a SQL expression that fingerprints a table: its columns, the relations that hold its rows, and their files. It
+// fingerprintSQL returns a SQL expression that fingerprints a table: its columns, the relations that hold its rows, and their files. It
 // reflects the current state, regardless of the snapshot.
-func (p *Publisher) makeUp(oid string) string {
+func (p *Publisher) fingerprintSQL(oid string) string {
 	own := oid + "::pg_catalog.text || ':' || coalesce(pg_catalog.pg_relation_filenode(" + oid + "), 0) || " +
 		"ARRAY(SELECT pg_catalog.pg_describe_object('pg_catalog.pg_class'::pg_catalog.regclass, attrelid, attnum) FROM pg_catalog.pg_attribute " +
 		"WHERE attrelid = " + oid + " AND attnum > 0 AND NOT attisdropped ORDER BY attnum)::pg_catalog.text"
@@ -230,7 +230,7 @@ func (p *Publisher) makeUp(oid string) string {
 
 // survey returns the fingerprints of the tables with some names, for unchanged. It must be called before the snapshot is taken.
 func (p *Publisher) survey(ctx context.Context, tables []string) (map[Name]string, error) {
-	rows, err := p.ask(ctx, "SELECT nspname, relname, "+p.makeUp("c.oid")+" FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace "+
+	rows, err := p.ask(ctx, "SELECT nspname, relname, "+p.fingerprintSQL("c.oid")+" FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace "+
 		"WHERE relname = ANY (ARRAY["+list(tables, format.QuoteLiteral)+"]::pg_catalog.name[])")
 	if err != nil {
 		return nil, remote(ctx, pgerr.ConnectionFailure, err, "could not receive list of replicated tables from the publisher")
@@ -246,7 +246,7 @@ func (p *Publisher) survey(ctx context.Context, tables []string) (map[Name]strin
 // snapshot sees none of the rows that ALTER TABLE has rewritten. And if partitions have changed, or another table or column has
 // taken a name, the stream does not continue from the copied rows.
 func (p *Publisher) unchanged(ctx context.Context, table Name, was string) error {
-	rows, err := p.ask(ctx, "SELECT "+p.makeUp(format.QuoteLiteral(table.sql())+"::pg_catalog.regclass::pg_catalog.oid"))
+	rows, err := p.ask(ctx, "SELECT "+p.fingerprintSQL(format.QuoteLiteral(table.sql())+"::pg_catalog.regclass::pg_catalog.oid"))
 	if err != nil {
 		return remote(ctx, pgerr.ConnectionFailure, err, "could not fetch table info for table \"%s\" from publisher", table)
 	} else if len(rows) != 1 || string(rows[0][0]) != was {

@@ -90,7 +90,7 @@ func (r *round) actAsTruncator(c catalog.Snapshot, tables []*desc.Relation) (res
 		return r.actAsWriter(c, tables[0])
 	}
 	for _, table := range tables {
-		for _, part := range table.Family(c) {
+		for _, part := range table.InheritanceTree(c) {
 			for _, oid := range part.Triggers {
 				if t, ok := c.Get(desc.ClassTrigger, oid).(*desc.TriggerDef); ok && t.Type&desc.OnTruncate != 0 && (t.Enabled == 'A' || t.Enabled == 'R') {
 					return nil, pgerr.Unsupported("replicating a TRUNCATE of tables with different owners and replica triggers").

@@ -82,7 +82,7 @@ func (t *target) resolve(c catalog.Snapshot) (err error) {
 	t.catalog, t.statements = c, map[string]string{}
 	t.unkeyed = t.findKey(names)
 	t.deferrable = nil
-	for _, r := range t.table.Family(c) {
+	for _, r := range t.table.InheritanceTree(c) {
 		for _, u := range r.Uniques {
 			if u.Deferrable && (r.OID == t.table.OID || t.table.Partition != nil) {
 				t.deferrable = append(t.deferrable, u.OID)
@@ -239,7 +239,7 @@ func (t *target) rowHashConditions(sought map[string]string) []string {
 // equal returns the SQL condition that a column equals a value.
 func (t *target) equal(c *desc.Column, name, value string) string {
 	declared := t.catalog.Type(c.Type)
-	base := declared.Undomained()
+	base := declared.BaseType()
 	schema := format.QuoteIdent(t.catalog.Schema(base.Schema).Name)
 	cast, operator := "", " = "
 	switch own, _ := t.catalog.Get(desc.ClassType, base.OID).(*desc.Type); {

@@ -118,7 +118,7 @@ func (c *Controller) pinnedStorages() []kv.StorageID {
 		if err != nil {
 			continue // dropped meanwhile
 		}
-		for o := range snapshot.Own() {
+		for o := range snapshot.LocalObjects() {
 			if r, ok := o.(*desc.Relation); ok && r.Storage != 0 && (Pinned(r) || r.Index != nil && Pinned(snapshot.Relation(r.Index.Table))) {
 				list = append(list, kv.StorageID(r.Storage))
 			}

@@ -133,8 +133,8 @@ func (s *Stack) SetOrigin(o bind.Origin) (previous bind.Origin) {
 // Confined reports whether a running routine has given up a superuser's privileges.
 func (s *Stack) Confined() bool { return s.confined }
 
-// Steady reports whether the running routine is stable or immutable.
-func (s *Stack) Steady() bool { return s.steady }
+// NonVolatile reports whether the running routine is stable or immutable.
+func (s *Stack) NonVolatile() bool { return s.steady }
 
 // MayEnd reports whether the running routine may end the transaction.
 func (s *Stack) MayEnd() bool { return s.ending }
@@ -186,8 +186,8 @@ func (s *Stack) Mark() Mark { return Mark{s.depth, len(s.contexts)} }
 // BackTo discards what an error has left on the stack above a mark.
 func (s *Stack) BackTo(m Mark) { s.depth, s.contexts = m.depth, s.contexts[:m.contexts] }
 
-// Deeper returns an error if one more nested function or query would exceed the limits on depth or memory.
-func (s *Stack) Deeper() error {
+// CheckDepth returns an error if one more nested function or query would exceed the limits on depth or memory.
+func (s *Stack) CheckDepth() error {
 	const linesOfCall = 4 // the most context lines that one call adds
 	if s.depth >= maxDepth || len(s.contexts) >= linesOfCall*maxDepth {
 		return pgerr.TooDeep()
@@ -208,7 +208,7 @@ func (s *Stack) Deeper() error {
 // within calls run in a new frame for f, with f's owner, settings and snapshot rules. caller is nil if the call does not come
 // from a query.
 func (s *Stack) within(f *function.Func, caller Caller, run func() error) error {
-	if err := s.Deeper(); err != nil {
+	if err := s.CheckDepth(); err != nil {
 		return err
 	}
 	around := s.frame

@@ -79,7 +79,7 @@ func (s *Stack) program(c *function.Call, table types.OID) (*program, error) {
 	}
 	list := s.programs[c.Func.OID]
 	at := slices.IndexFunc(list, func(p *program) bool {
-		return p.fn == c.Func && p.Return == c.Return && p.table == table && slices.Equal(p.args, c.Args) && p.Collation == c.Given() && c.Columns == nil && p.agrees(snapshot)
+		return p.fn == c.Func && p.Return == c.Return && p.table == table && slices.Equal(p.args, c.Args) && p.Collation == c.InputCollation() && c.Columns == nil && p.agrees(snapshot)
 	})
 	if at >= 0 {
 		c.State = list[at]
@@ -118,7 +118,7 @@ func (s *Stack) read(c *function.Call, create string, by rules) (*program, error
 	}
 	b := s.session.Names(snapshot)
 	sig := &plpgsql.Signature{Name: f.Name, Return: result, Set: f.ReturnsSet, Procedure: f.Kind == function.Procedure && f.OID != 0, Trigger: result == types.Trigger, Check: create != "",
-		Strict: by.strict, Conflict: by.conflict, Collation: c.Given(),
+		Strict: by.strict, Conflict: by.conflict, Collation: c.InputCollation(),
 		Shadows: func(e *pgerr.Error) error { return s.shadows(create, e) }}
 	sig.Polymorphic = f.Return != nil && f.Return.Polymorphic()
 	r := bind.RoutineFor(&function.Call{Func: f, Args: args, Return: result})
@@ -145,7 +145,7 @@ func (s *Stack) read(c *function.Call, create string, by rules) (*program, error
 			}
 		}
 		if p.Mode == 'o' || p.Mode == 'b' || p.Mode == 't' {
-			columns = append(columns, types.Field{Name: p.Name, Type: p.Type, Mod: -1, Under: bind.ResultCollation(t, c.Given())})
+			columns = append(columns, types.Field{Name: p.Name, Type: p.Type, Mod: -1, Under: bind.ResultCollation(t, c.InputCollation())})
 		}
 		sig.Args = append(sig.Args, p)
 	}
@@ -157,7 +157,7 @@ func (s *Stack) read(c *function.Call, create string, by rules) (*program, error
 		s.session.Notice(notice)
 	}
 	sig.Notice = func(e *pgerr.Error) {
-		PlaceInBody(create, e)
+		LocateErrorInBody(create, e)
 		s.session.Notice(e)
 	}
 	tree, err := plpgsql.Parse(source, sig, b)
@@ -166,7 +166,7 @@ func (s *Stack) read(c *function.Call, create string, by rules) (*program, error
 	}
 	p := &program{Program: procedure.New(tree, s.session, s.session.Space), fn: f, args: args, rules: by}
 	p.Name, _ = s.session.Env().Format.Names.RegOut("regprocedure", f.OID)
-	p.OID, p.Return, p.Set, p.Columns, p.Collation = f.OID, result, f.ReturnsSet, r.Columns, c.Given()
+	p.OID, p.Return, p.Set, p.Columns, p.Collation = f.OID, result, f.ReturnsSet, r.Columns, c.InputCollation()
 	if len(columns) > 1 || len(columns) == 1 && result == types.Record {
 		p.Columns = columns
 	}
@@ -238,7 +238,7 @@ func (s *Stack) shadows(create string, e *pgerr.Error) error {
 				return e
 			}
 			e.Severity = "WARNING"
-			PlaceInBody(create, e)
+			LocateErrorInBody(create, e)
 			s.session.Notice(e)
 			return nil
 		}

@@ -80,7 +80,7 @@ func (s *Stack) body(c *function.Call) (*body, error) {
 	}
 	list := s.bodies[c.Func.OID]
 	at := slices.IndexFunc(list, func(b *body) bool {
-		return b.Func == c.Func && b.user == user && b.Return == c.Return && slices.Equal(b.Args, c.Args) && b.Collation == c.Given() && c.Columns == nil
+		return b.Func == c.Func && b.user == user && b.Return == c.Return && slices.Equal(b.Args, c.Args) && b.Collation == c.InputCollation() && c.Columns == nil
 	})
 	if at >= 0 {
 		c.State = list[at]

@@ -51,8 +51,8 @@ func (s *Stack) trigger(fn *function.Func, run func() error) error {
 	return s.within(fn, nil, run)
 }
 
-// Announce runs the function of an event trigger.
-func (s *Stack) Announce(fn *function.Func, trigger types.OID, event, tag string) error {
+// FireEventTrigger runs the function of an event trigger.
+func (s *Stack) FireEventTrigger(fn *function.Func, trigger types.OID, event, tag string) error {
 	return s.within(fn, nil, func() error {
 		if hasHandler(fn) {
 			return errEventTrigger()

@@ -186,7 +186,7 @@ func (d *Checks) dropped(c op.Constraint) bool {
 		return false
 	}
 	snapshot := d.env.CatalogChanges.Snapshot()
-	if snapshot.Holder(c.OID) != nil {
+	if snapshot.OwningRelation(c.OID) != nil {
 		return false
 	}
 	r := snapshot.Relation(c.Table)
@@ -254,12 +254,12 @@ func (d *Checks) altered(u *logical.Alter) []types.OID {
 		if !ok {
 			continue
 		}
-		for _, r := range u.Bound.Family(snapshot) {
+		for _, r := range u.Bound.InheritanceTree(snapshot) {
 			list = append(list, r.OID)
 		}
 		for i := range u.Bound.ForeignKeys {
 			if f := &u.Bound.ForeignKeys[i]; f.Name == drop.Name {
-				for _, r := range snapshot.Relation(f.Target).Family(snapshot) {
+				for _, r := range snapshot.Relation(f.Target).InheritanceTree(snapshot) {
 					list = append(list, r.OID)
 				}
 			}

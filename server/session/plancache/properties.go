@@ -114,7 +114,7 @@ func Constant(n plan.Node) bool {
 			_, markup := e.(*expr.XML)
 			_, json := e.(*expr.JSON)
 			fixed = fixed && !markup && !json && !(cast && n.Method == expr.ToDomain) &&
-				!expr.CallsItself(e, func(f *function.Func) bool { return f.Volatility != function.Immutable || f.ReturnsSet })
+				!expr.NodeCalls(e, func(f *function.Func) bool { return f.Volatility != function.Immutable || f.ReturnsSet })
 			return fixed
 		})
 		if !fixed {

@@ -24,7 +24,7 @@ type layout struct {
 var allowedNodes = sync.OnceValue(func() map[reflect.Type]layout {
 	nodes := []any{
 		logical.Query{}, logical.Target{}, logical.Sort{}, logical.GroupItem{}, logical.Outward{}, logical.WindowSpec{}, logical.Frame{},
-		logical.Col{}, logical.TableRef{}, logical.SubqueryRef{}, logical.CTERef{}, logical.CTE{}, logical.Trail{}, logical.Search{},
+		logical.Col{}, logical.TableRef{}, logical.SubqueryRef{}, logical.CTERef{}, logical.CTE{}, logical.SearchCycleColumns{}, logical.Search{},
 		logical.Cycle{}, logical.FunctionRef{}, logical.FunctionCall{}, logical.ValuesRef{}, logical.Join{}, logical.MergedCol{},
 		logical.SetOp{}, types.Field{},
 		expr.Typing{}, expr.Column{}, expr.Call{}, expr.Notation{}, expr.Cast{}, expr.And{}, expr.Or{}, expr.Not{}, expr.IsNull{},

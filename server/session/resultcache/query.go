@@ -158,7 +158,7 @@ func (a *analyzer) reference(v reflect.Value, depth int) {
 func (a *analyzer) addTable(ref *logical.TableRef) {
 	family := []*desc.Relation{ref.Relation}
 	if !ref.Only && len(ref.Relation.Children) > 0 {
-		family = ref.Relation.Family(a.catalog)
+		family = ref.Relation.InheritanceTree(a.catalog)
 	}
 	for _, r := range family {
 		a.dependOnRelation(r)

@@ -58,7 +58,7 @@ func (p *Past) Catalog(env *Env) (catalog.Snapshot, error) {
 		return p.catalog, nil
 	}
 	err := InPast(env.NodeContext, env.DB, at, func(view kv.View) (err error) {
-		p.catalog, err = env.Catalogs.Then(env.NodeContext, view, env.Database.OID)
+		p.catalog, err = env.Catalogs.SnapshotAt(env.NodeContext, view, env.Database.OID)
 		return err
 	})
 	p.read = at

@@ -116,7 +116,7 @@ func (b *Binder) parameters(f *desc.Function, list []*pg.Node) (results []*types
 			}
 			results = append(results, t)
 		}
-		if a.Mode == 'v' && !t.Undomained().IsArray() && t != types.Any && t != types.AnyArray && t != types.AnyCompatibleArray {
+		if a.Mode == 'v' && !t.BaseType().IsArray() && t != types.Any && t != types.AnyArray && t != types.AnyCompatibleArray {
 			return nil, invalid("VARIADIC parameter must be an array")
 		}
 		if a.Name != "" && slices.ContainsFunc(f.Args, func(o desc.Argument) bool {

@@ -216,7 +216,7 @@ func (b *Binder) indexKey(s *bind.TableScope, method string, e *pg.IndexElem, ex
 		return k, err
 	}
 	if e.Collation == nil && k.Collation == types.NoCollation {
-		return k, function.Undecided("index expression")
+		return k, function.IndeterminateCollationError("index expression")
 	}
 	if e.Collation != nil {
 		var err error
@@ -297,7 +297,7 @@ func (b *Binder) Indexable(method string, k *desc.IndexKey) error {
 			return err
 		}
 		return bind.UnsupportedClass(system.OwnDefault(b.Catalog, "btree", t).Name)
-	case t.Undomained().Like != nil, t == types.Unknown: // values of a user's base type, or of none yet, have no order
+	case t.BaseType().Like != nil, t == types.Unknown: // values of a user's base type, or of none yet, have no order
 	case method == "btree" || access.Methods[method].Own:
 		return keycodec.Supported(t)
 	case system.Provided(b.Catalog, system.OperatorClass(system.AccessMethod(method), t, "")):

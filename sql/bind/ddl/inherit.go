@@ -246,7 +246,7 @@ func (b *Binder) partitionBy(t *logical.CreateTable, s *bind.TableScope, n *pg.P
 		}
 		k.Collation = b.OrderCollation(typ, k.Collation)
 		method := map[bool]string{true: "hash", false: "btree"}[p.Strategy == 'h']
-		if usual := system.OwnDefault(b.Catalog, method, typ); len(e.Opclass) > 0 || usual != nil && typ.Undomained().Like != nil {
+		if usual := system.OwnDefault(b.Catalog, method, typ); len(e.Opclass) > 0 || usual != nil && typ.BaseType().Like != nil {
 			x, err := desc.IndexKey{Type: k.Type}, error(nil)
 			if len(e.Opclass) > 0 {
 				err = b.operatorClass(&x, method, bind.Names(e.Opclass))

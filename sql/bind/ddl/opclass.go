@@ -322,7 +322,7 @@ func (b *Binder) exactDefaultClass(method string, t types.OID) string {
 
 // defaultClass names the default operator class of a type.
 func (b *Binder) defaultClass(method string, t *types.Type) string {
-	if t.Undomained().Like == nil {
+	if t.BaseType().Like == nil {
 		if name := system.ClassName(system.OperatorClass(system.AccessMethod(method), t, "")); name != "" {
 			return name
 		}

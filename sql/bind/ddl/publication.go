@@ -249,7 +249,7 @@ func (b *Binder) publishedTable(list []desc.PublicationTable, rel *desc.Relation
 	if !n.Relation.Inh || rel.Partition != nil {
 		return list, nil
 	}
-	for _, child := range rel.Family(b.Catalog)[1:] {
+	for _, child := range rel.InheritanceTree(b.Catalog)[1:] {
 		if !slices.ContainsFunc(list, func(t desc.PublicationTable) bool { return t.Relation == child.OID }) {
 			of := t
 			moved := MapColumns(rel, child)
@@ -339,7 +339,7 @@ func (b *Binder) rowFilter(rel *desc.Relation, node *pg.Node) (string, []int16, 
 		case wrong != "":
 		case row != nil && row.Whole, e.Type().OID >= desc.FirstUser:
 			wrong = "User-defined types are not allowed."
-		case expr.CallsItself(e, func(f *function.Func) bool { return f.Volatility != function.Immutable || f.OID >= desc.FirstUser }):
+		case expr.NodeCalls(e, func(f *function.Func) bool { return f.Volatility != function.Immutable || f.OID >= desc.FirstUser }):
 			wrong = "User-defined or built-in mutable functions are not allowed."
 		}
 		return wrong == ""

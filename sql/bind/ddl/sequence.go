@@ -61,7 +61,7 @@ func (b *Binder) alterSequence(n *pg.AlterSeqStmt) (logical.Utility, error) {
 				return nil, err
 			}
 			if rel.Owned != nil {
-				if t := b.Catalog.Relation(rel.Owned.OID); rel.NumbersIdentity(t) {
+				if t := b.Catalog.Relation(rel.Owned.OID); rel.IsIdentitySequenceOf(t) {
 					return nil, pgerr.New(pgerr.FeatureNotSupported, "cannot change ownership of identity sequence").
 						WithDetail("Sequence \"%s\" is linked to table \"%s\".", rel.Name, t.Name)
 				}

@@ -65,7 +65,7 @@ func (b *Binder) createView(n *pg.ViewStmt) (logical.Utility, error) {
 			return nil, pgerr.Newf(pgerr.InvalidTableDefinition, "column \"%s\" has pseudo-type %s", name, b.FormatType(t))
 		}
 		if bind.CollationOf(t.Expr) == types.NoCollation {
-			return nil, function.Undecided("view column \"" + name + "\"")
+			return nil, function.IndeterminateCollationError("view column \"" + name + "\"")
 		}
 		v.Columns = append(v.Columns, outputColumn(name, t.Expr))
 	}

@@ -209,7 +209,7 @@ func (a *extreme) Add(groups []int32, args []*vector.Vector, sel []int32) error 
 			continue
 		}
 		if a.undecided && !a.best.Nulls.Get(g) {
-			return function.Undecided(function.Comparison)
+			return function.IndeterminateCollationError(function.Comparison)
 		}
 		if a.best.Nulls.Get(g) || a.compare(v, int(i), a.best, g)*a.want > 0 {
 			a.best.Set(g, v, int(i))
@@ -229,7 +229,7 @@ func (a *extreme) Add(groups []int32, args []*vector.Vector, sel []int32) error 
 func (a *extreme) Merge(other function.Aggregator, from, to int) error {
 	o := other.(*extreme)
 	if a.undecided && !o.best.Null(from) && !a.best.Null(to) {
-		return function.Undecided(function.Comparison)
+		return function.IndeterminateCollationError(function.Comparison)
 	}
 	if !o.best.Null(from) && (a.best.Null(to) || a.compare(o.best, from, a.best, to)*a.want > 0) {
 		a.best.Set(to, o.best, from)

@@ -114,7 +114,7 @@ func fill(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) er
 	if args[0].Phys() == types.Bytes && !args[0].Null(i) {
 		width += args[0].Len(i)
 	}
-	if err := c.Room(2 * int64(n) * int64(width)); err != nil {
+	if err := c.Reserve(2 * int64(n) * int64(width)); err != nil {
 		return err
 	}
 	rows := make([]int32, n)
@@ -139,7 +139,7 @@ func join(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) er
 	var b []byte
 	first := true
 	for k := range a.N {
-		if err := c.Env.Format.Stop(k); err != nil {
+		if err := c.Env.Format.PollInterrupt(k); err != nil {
 			return err
 		}
 		null := a.Elems.Null(k)

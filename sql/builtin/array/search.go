@@ -31,7 +31,7 @@ func undecided(work func(order kernel.Compare) error) error {
 	compared := false
 	err := work(func(*vector.Vector, int, *vector.Vector, int) int { compared = true; return 0 })
 	if compared {
-		return function.Undecided(function.Comparison)
+		return function.IndeterminateCollationError(function.Comparison)
 	}
 	return err
 }
@@ -149,7 +149,7 @@ func widthBucket(c *function.Call, args []*vector.Vector, i int, out *vector.Vec
 		return pgerr.New(pgerr.NullValueNotAllowed, "thresholds array must not contain NULLs")
 	}
 	if c.Collation == types.NoCollation && a.N > 0 {
-		return function.Undecided(function.Comparison)
+		return function.IndeterminateCollationError(function.Comparison)
 	}
 	order := c.Comparer(a.Elems.Type, c.Collation)
 	low, high := 0, a.N

@@ -131,7 +131,7 @@ func tooLong(env *function.Env) {
 	e := pgerr.New(pgerr.ProgramLimitExceeded, "word is too long to be indexed").
 		WithDetail("Words longer than %d characters are ignored.", textsearch.MaxWord+1)
 	e.Severity = "NOTICE"
-	env.Format.Tell(e)
+	env.Format.SendNotice(e)
 }
 
 // bytesPerWord estimates the memory of a word in a document or a query.

@@ -204,7 +204,7 @@ func queryBy(parse parser) func(*function.Call, types.OID, string) (textsearch.Q
 			return nil, err
 		}
 		q, notice, err := parse(text, lexemes)
-		c.Env.Format.Tell(notice)
+		c.Env.Format.SendNotice(notice)
 		return q, err
 	}
 }
@@ -215,7 +215,7 @@ func plain(c *function.Call, config types.OID, text string, op textsearch.Op) (t
 		return nil, err
 	}
 	q, notice, err := textsearch.Plain(text, lexemes)
-	c.Env.Format.Tell(notice)
+	c.Env.Format.SendNotice(notice)
 	return q, err
 }
 

@@ -25,7 +25,7 @@ func document(v *vector.Vector, i int) (*jsonb.Tree, error) {
 
 // asked is like document for a caller that needs only some fields of an object. For jsonb, it decodes only those.
 func asked(c *function.Call, v *vector.Vector, i int, fields []types.Field) (*jsonb.Tree, error) {
-	return function.Apart(c.Env, v, i, func(v *vector.Vector, i int) (*jsonb.Tree, error) { return fieldsOf(v, i, fields) })
+	return function.AbandonableOnRow(c.Env, v, i, func(v *vector.Vector, i int) (*jsonb.Tree, error) { return fieldsOf(v, i, fields) })
 }
 
 func fieldsOf(v *vector.Vector, i int, fields []types.Field) (*jsonb.Tree, error) {
@@ -172,7 +172,7 @@ func (f *filler) array(t *types.Type, mod int32, tree *jsonb.Tree, out *vector.V
 	}
 	elems := vector.New(t.Elem, len(leaves))
 	for k, leaf := range leaves {
-		if err := f.env.Format.Stop(k); err != nil {
+		if err := f.env.Format.PollInterrupt(k); err != nil {
 			return err
 		}
 		if err := f.field(t.Elem, mod, leaf, elems, k); err != nil {
@@ -348,7 +348,7 @@ func recordset(name string, at int) function.Impl {
 		if err != nil {
 			return nil, err
 		}
-		tree, err := function.Apart(c.Env, args[at], 0, document)
+		tree, err := function.AbandonableOnRow(c.Env, args[at], 0, document)
 		if err != nil {
 			return nil, err
 		}

@@ -107,7 +107,7 @@ type CastPolicy interface{ Trusts(*function.Func) bool }
 
 // cast returns the function that casts a user-defined type to json, or nil.
 func (w Writer) cast(t *types.Type) *function.Func {
-	t = t.Undomained()
+	t = t.BaseType()
 	if types.Builtin(t.OID) != nil || w.Env == nil || w.Env.Functions == nil {
 		return nil
 	}
@@ -153,7 +153,7 @@ func (w Writer) number(dst []byte, v *vector.Vector, i int, ok bool) []byte {
 func (w Writer) level(dst []byte, a *array.Array, d int, next *int, pretty bool) (_ []byte, err error) {
 	dst = append(dst, '[')
 	for k := range a.Dims[d].Length {
-		if err := w.context().Stop(*next); err != nil {
+		if err := w.context().PollInterrupt(*next); err != nil {
 			return nil, err
 		}
 		if k > 0 {
@@ -281,7 +281,7 @@ func (w Writer) valueLevel(a *array.Array, d int, next *int) ([]byte, error) {
 	}
 	list := make([][]byte, a.Dims[d].Length)
 	for k := range list {
-		err := w.context().Stop(*next)
+		err := w.context().PollInterrupt(*next)
 		if err != nil {
 			return nil, err
 		}

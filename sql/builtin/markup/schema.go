@@ -220,7 +220,7 @@ func (m *mapping) types(columns []types.Field) {
 		add(c.Type)
 	}
 	for i := 0; i < len(list); i++ {
-		add(list[i].Undomained())
+		add(list[i].BaseType())
 	}
 	for _, t := range list {
 		m.describe(t)

@@ -47,7 +47,7 @@ func end(c *function.Call, i int, out *vector.Vector, pick func([]types.Label) *
 	}
 	l := pick(t.Labels)
 	vector.Of[float64](out)[i] = l.Position
-	return format.Usable(c.Env.Format, t, l)
+	return format.CheckLabelUsable(c.Env.Format, t, l)
 }
 
 // labelsBetween gives an array of the labels from one to another; nil leaves an end open.
@@ -58,7 +58,7 @@ func labelsBetween(c *function.Call, from, to *float64, i int, out *vector.Vecto
 	})
 	elems := vector.New(t, len(labels))
 	for k := range labels {
-		if err := format.Usable(c.Env.Format, t, &labels[k]); err != nil {
+		if err := format.CheckLabelUsable(c.Env.Format, t, &labels[k]); err != nil {
 			return err
 		}
 		vector.Of[float64](elems)[k] = labels[k].Position

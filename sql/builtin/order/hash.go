@@ -159,7 +159,7 @@ func valueUnder(c *function.Call, collation types.OID, v *vector.Vector, i int, 
 		h, _ = low(h)
 		return h, err
 	case t.Form != nil && t.Form.Collated: // citext_hash ignores the collation
-		return low(loop.HashBytes([]byte(t.Form.Compared(v.String(i))), seed))
+		return low(loop.HashBytes([]byte(t.Form.SortKey(v.String(i))), seed))
 	case t == types.BPChar:
 		return low(loop.HashText(kernel.TrimBlanks(v.String(i)), collation, seed))
 	case t.Collatable():

@@ -14,7 +14,7 @@ func logFiles(t function.Table) {
 	t["pg_rotate_logfile_v2"] = function.Row(func(c *function.Call, _ []*vector.Vector, i int, out *vector.Vector) error {
 		done := c.Env.Activity.RotateLog()
 		if loop.Put(out, i, done); !done {
-			c.Env.Format.Tell(&pgerr.Error{Severity: "WARNING", Code: "01000", Message: "rotation not possible because log collection not active"})
+			c.Env.Format.SendNotice(&pgerr.Error{Severity: "WARNING", Code: "01000", Message: "rotation not possible because log collection not active"})
 		}
 		return nil
 	})

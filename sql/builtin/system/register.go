@@ -88,7 +88,7 @@ func registers(t function.Table) {
 	})
 	t["pg_basetype(regtype)"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (int64, bool, error) {
 		if t := typeByOID(c, oid(args[0], i)); t != nil {
-			return int64(t.Undomained().OID), true, nil
+			return int64(t.BaseType().OID), true, nil
 		}
 		return 0, false, nil
 	})

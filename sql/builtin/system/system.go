@@ -174,10 +174,10 @@ func sessions(t function.Table) {
 	})
 	t["pg_postmaster_start_time"] = value(func(c *function.Call) int64 { return c.Env.Activity.StartTime() })
 	t["pg_conf_load_time"] = value(func(c *function.Call) int64 { return c.Env.Activity.ReloadTime() })
-	t["pg_is_in_recovery"] = value(func(c *function.Call) bool { return c.Env.Activity.Isolated() })
+	t["pg_is_in_recovery"] = value(func(c *function.Call) bool { return c.Env.Activity.IsFollower() })
 	t["pg_jit_available"] = value(func(*function.Call) bool { return false })
 	t["pg_trigger_depth"] = value(func(c *function.Call) int32 { return c.Env.Routines.TriggerDepth() })
-	t["pg_notification_queue_usage"] = value(func(c *function.Call) float64 { return c.Env.Activity.Unheard() })
+	t["pg_notification_queue_usage"] = value(func(c *function.Call) float64 { return c.Env.Activity.NotificationQueueUsage() })
 	t["pg_reload_conf"] = value(func(c *function.Call) bool { return c.Env.Activity.Reload() })
 	t["pg_my_temp_schema"] = value(func(c *function.Call) int64 { return tempSchema(c) })
 	t["pg_is_other_temp_schema"] = function.Map1C(func(c *function.Call, schema int64) (bool, error) {
@@ -214,7 +214,7 @@ func sessions(t function.Table) {
 	nothing := void(func(*function.Call, []*vector.Vector, int) error { return nil })
 	t["pg_stat_force_next_flush"], t["pg_stat_reset_slru"] = nothing, resetShared("slru")
 	t["pg_stat_clear_snapshot"] = void(func(c *function.Call, _ []*vector.Vector, _ int) error {
-		c.Env.State.ForgetFigures()
+		c.Env.State.ClearStatsSnapshot()
 		return nil
 	})
 	t["pg_stat_reset_shared"] = void(func(c *function.Call, args []*vector.Vector, i int) error {

@@ -17,7 +17,7 @@ func transactions(t function.Table) {
 		id := c.Env.Activity.XID(true)
 		if ctx := c.Env.Context; id == 0 && ctx != nil && ctx.Err() != nil { // while it waited for the meta leader
 			return ctx.Err()
-		} else if id == 0 && c.Env.Activity.Isolated() {
+		} else if id == 0 && c.Env.Activity.IsFollower() {
 			return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute pg_current_xact_id() during recovery")
 		}
 		loop.Put(out, i, int64(id))
@@ -32,7 +32,7 @@ func transactions(t function.Table) {
 		if id != 0 && id < firstNormal {
 			return "committed", true, nil
 		}
-		status, err := c.Env.Activity.Fate(id)
+		status, err := c.Env.Activity.TransactionStatus(id)
 		return status, status != "", err
 	})
 	t["xid_age"] = function.Map1C(func(c *function.Call, id int64) (int32, error) {

@@ -100,7 +100,7 @@ func binaries(t function.Table) {
 		for _, i := range sel {
 			sum := md5.Sum(args[0].Bytes(int(i)))
 			hex.Encode(text[:], sum[:])
-			out.SetJoined(int(i), text[:], nil)
+			out.SetConcatenated(int(i), text[:], nil)
 		}
 		return nil
 	}}

@@ -58,7 +58,7 @@ func casts(t function.Table) {
 func concat() function.Impl {
 	return function.Impl{Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		for _, i := range sel {
-			out.SetJoined(int(i), args[0].Bytes(int(i)), args[1].Bytes(int(i)))
+			out.SetConcatenated(int(i), args[0].Bytes(int(i)), args[1].Bytes(int(i)))
 		}
 		return nil
 	}}

@@ -36,7 +36,7 @@ func nondeterministic(t function.Table) {
 	add(function.Map3C(func(c *function.Call, s, from, to string) (string, error) {
 		pieces, err := collatedSplit(c, s, from)
 		if err == nil {
-			err = c.Room(2 * int64(len(pieces)) * int64(len(to)))
+			err = c.Reserve(2 * int64(len(pieces)) * int64(len(to)))
 		}
 		if err != nil {
 			return "", err

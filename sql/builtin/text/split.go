@@ -43,7 +43,7 @@ func parts(c *function.Call, args []*vector.Vector, i int) (*vector.Vector, int,
 		pieces += strings.Count(text, sep)
 	}
 	const each = 16 + 16 + 8 // a string header, its view in the vector, and its overhead in an array
-	if err := c.Room(int64(pieces)*each + 2*int64(len(text))); err != nil {
+	if err := c.Reserve(int64(pieces)*each + 2*int64(len(text))); err != nil {
 		return nil, 0, err
 	}
 	list, loose := split(text, args[1], i), collate.Loose(uint32(c.Collation))

@@ -90,7 +90,7 @@ func repeat(c *function.Call, s string, n int32) (string, error) {
 	if int64(len(s))*int64(n) > maxText-4 {
 		return "", tooLong()
 	}
-	if err := c.Room(2 * int64(len(s)) * int64(n)); err != nil {
+	if err := c.Reserve(2 * int64(len(s)) * int64(n)); err != nil {
 		return "", err
 	}
 	return strings.Repeat(s, int(n)), nil
@@ -142,7 +142,7 @@ func pad(c *function.Call, s string, n int32, fill string, atLeft bool) (string,
 		return "", tooLong()
 	}
 	size := len(s) + (need/int(length(fill))+1)*len(fill)
-	if err := c.Room(2 * int64(size)); err != nil {
+	if err := c.Reserve(2 * int64(size)); err != nil {
 		return "", err
 	}
 	var b strings.Builder
@@ -189,7 +189,7 @@ func replace(c *function.Call, s, from, to string) (string, error) {
 		return s, nil
 	}
 	if more := len(to) - len(from); more > 0 && int64(len(s))*int64(len(to)) > budget.Large {
-		if err := c.Room(2 * int64(more) * int64(strings.Count(s, from))); err != nil {
+		if err := c.Reserve(2 * int64(more) * int64(strings.Count(s, from))); err != nil {
 			return "", err
 		}
 	}

@@ -45,7 +45,7 @@ func Table() function.Table {
 	}
 	for _, name := range []string{"row_number()", "rank()", "dense_rank()", "first_value(anyelement)", "last_value(anyelement)", "nth_value(anyelement,int4)", "lag(anyelement)"} {
 		f := t[name]
-		f.Behind = true
+		f.NoLookahead = true
 		t[name] = f
 	}
 	ranges(t)

@@ -31,7 +31,7 @@ func OpenGraph(snapshot catalog.Snapshot, name string) *Graph {
 	if schema, ok := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: name}).(*desc.Schema); ok {
 		if v, e := snapshot.RelationNamed(schema.OID, VertexRoot), snapshot.RelationNamed(schema.OID, EdgeRoot); v != nil && e != nil {
 			foreign := func(r *desc.Relation) bool { return r.Schema != schema.OID }
-			return &Graph{name, snapshot, slices.DeleteFunc(v.Family(snapshot), foreign), slices.DeleteFunc(e.Family(snapshot), foreign)}
+			return &Graph{name, snapshot, slices.DeleteFunc(v.InheritanceTree(snapshot), foreign), slices.DeleteFunc(e.InheritanceTree(snapshot), foreign)}
 		}
 	}
 	raise.Errorf(pgerr.InvalidSchemaName, `graph "%s" does not exist`, name)

@@ -105,7 +105,7 @@ func record(properties object, required []string) object {
 
 // property returns the JSON Schema of a type.
 func property(t *types.Type) object {
-	t = t.Undomained()
+	t = t.BaseType()
 	p := object{"format": format.TypeName(t, -1), "type": "string"}
 	switch t.OID {
 	case types.OIDInt2, types.OIDInt4, types.OIDInt8:

@@ -40,7 +40,7 @@ func (s *Schema) function(d *desc.Function) *Function {
 			outputs = append(outputs, s.column(cmp.Or(a.Name, fmt.Sprint("column", len(outputs)+1)), a.Type))
 		}
 	}
-	if r := s.Catalog.Relation(f.Returns.Undomained().Rel); r != nil {
+	if r := s.Catalog.Relation(f.Returns.BaseType().Rel); r != nil {
 		f.Result = s.table(r)
 	} else if outputs != nil {
 		f.Result = s.Rows(d.Name, outputs)

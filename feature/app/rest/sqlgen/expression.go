@@ -50,7 +50,7 @@ func (b *builder) path(v value, path []syntax.Step) value {
 	if path == nil {
 		return v
 	}
-	if v.typ = v.typ.Undomained(); v.typ != types.JSON && v.typ != types.JSONB {
+	if v.typ = v.typ.BaseType(); v.typ != types.JSON && v.typ != types.JSONB {
 		v = value{call("pg_catalog.to_jsonb", v.sql), types.JSONB}
 	}
 	for _, step := range path {
@@ -167,7 +167,7 @@ func (b *builder) search(v value, c syntax.Condition) string {
 	if c.Modifier != "" {
 		configuration = b.constant(c.Modifier, "regconfig") + ", "
 	}
-	if v.typ.Undomained().Name != "tsvector" {
+	if v.typ.BaseType().Name != "tsvector" {
 		v.sql = call("pg_catalog.to_tsvector", configuration+v.sql)
 	}
 	return v.sql + " @@ pg_catalog." + call(spell(c.Operator), configuration+b.param(c.Value))

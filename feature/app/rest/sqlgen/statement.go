@@ -128,13 +128,13 @@ func (q *query) results() (keys, list []string) {
 	outputs := q.outputs
 	if q.Output == GeoJSON {
 		i := slices.IndexFunc(outputs, func(o output) bool {
-			return o.typ.Undomained().Name == "geometry" || o.typ.Undomained().Name == "geography"
+			return o.typ.BaseType().Name == "geometry" || o.typ.BaseType().Name == "geography"
 		})
 		if i < 0 {
 			q.refuse("22023", "geometry column is missing")
 			return nil, nil
 		}
-		function := q.Schema.Qualified(outputs[i].typ.Undomained().Schema, "st_asgeojson")
+		function := q.Schema.Qualified(outputs[i].typ.BaseType().Schema, "st_asgeojson")
 		keys, list = append(keys, outputs[i].key), append(list, call(function, outputs[i].sql))
 		outputs = slices.Concat(outputs[:i], outputs[i+1:])
 	}

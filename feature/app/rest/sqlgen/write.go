@@ -55,7 +55,7 @@ func (b *builder) decoded(function, json string, columns []*schema.Column) strin
 		if b.Schema.Representation(types.JSON, c.Type) != "" {
 			return c.SQL + " json"
 		}
-		return c.SQL + " " + b.Schema.TypeSQL(c.Type.Undomained()) // the assignment checks a domain, after defaults
+		return c.SQL + " " + b.Schema.TypeSQL(c.Type.BaseType()) // the assignment checks a domain, after defaults
 	}) + ")"
 }
 
@@ -107,7 +107,7 @@ func (b *builder) insertedRows(columns []*schema.Column) string {
 func (b *builder) insertedValue(c *schema.Column) string {
 	sql := b.bodyValue(c)
 	if b.sometimesDefault(c) {
-		fallback := "(" + b.Defaults[c.Name] + ")::" + b.Schema.TypeSQL(c.Type.Undomained())
+		fallback := "(" + b.Defaults[c.Name] + ")::" + b.Schema.TypeSQL(c.Type.BaseType())
 		sql = "CASE WHEN element.object -> " + b.constant(c.Name, "text") + " IS NULL THEN " + fallback + " ELSE " + sql + " END"
 	}
 	return sql + " AS " + c.SQL

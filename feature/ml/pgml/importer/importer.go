@@ -30,7 +30,7 @@ func loadModel(s ext.Session, args ext.Row) (any, error) {
 	}
 	var m *model.Model
 	var format string
-	if _, err := s.Env().Leave(func() (err error) { m, format, err = Parse(data); return err }); err != nil {
+	if _, err := s.Env().RunAbandonable(func() (err error) { m, format, err = Parse(data); return err }); err != nil {
 		return nil, err
 	}
 	if err := setTask(m, model.Task(args.Text(2))); err != nil {

@@ -82,7 +82,7 @@ func (c *column) pending() string {
 	var present []string
 	for _, number := range c.sources {
 		test := " IS NOT NULL" // an index cannot use the text of a date, an enum or an array
-		if c.catalog.Type(c.definition(number).Type).Undomained().Category == 'S' {
+		if c.catalog.Type(c.definition(number).Type).BaseType().Category == 'S' {
 			test = "::text <> ''"
 		}
 		present = append(present, c.quoted(number)+test)

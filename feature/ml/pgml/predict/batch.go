@@ -16,7 +16,7 @@ func predictBatch(c *function.Call, args []*vector.Vector) (function.Rows, error
 	if err != nil {
 		return nil, err
 	}
-	t := args[1].Type.Undomained()
+	t := args[1].Type.BaseType()
 	if !isArray(t) {
 		return nil, pgerr.Newf(pgerr.DatatypeMismatch, "pgml.predict_batch takes an array, not %s", t.Name)
 	}
@@ -29,7 +29,7 @@ func predictBatch(c *function.Call, args []*vector.Vector) (function.Rows, error
 	}
 	n := all.N
 	decode := func(d *decoder, i int, x []float64) error { return d.decode(all.Elems, i, x) }
-	if !isRow(t.Elem.Undomained()) {
+	if !isRow(t.Elem.BaseType()) {
 		width := newDecoder(c.Env, m).width()
 		if n /= width; all.N%width != 0 || len(all.Dims) > 1 && int(all.Dims[0].Length) != n {
 			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "the array does not consist of rows of %d features", width)
@@ -39,7 +39,7 @@ func predictBatch(c *function.Call, args []*vector.Vector) (function.Rows, error
 	results := vector.New(types.Float4, n)
 	var sel []int32
 	for i := range n {
-		if isRow(t.Elem.Undomained()) && all.Elems.Null(i) {
+		if isRow(t.Elem.BaseType()) && all.Elems.Null(i) {
 			results.SetNull(i)
 		} else {
 			sel = append(sel, int32(i))

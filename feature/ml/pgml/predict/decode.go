@@ -58,7 +58,7 @@ func errCount(want, got int) error {
 
 // decode writes the features for row i of v to x.
 func (d *decoder) decode(v *vector.Vector, i int, x []float64) error {
-	switch t := v.Type.Undomained(); {
+	switch t := v.Type.BaseType(); {
 	case isRow(t):
 		return d.decodeRow(t, v.Bytes(i), x)
 	case d.numeric:
@@ -80,7 +80,7 @@ func (d *decoder) decode(v *vector.Vector, i int, x []float64) error {
 
 // decodeElements reads width values of v.
 func (d *decoder) decodeElements(v *vector.Vector, start int, x []float64) (err error) {
-	t := v.Type.Undomained()
+	t := v.Type.BaseType()
 	for k := range d.width() {
 		f := field{t: t}
 		if !v.Null(start + k) {

@@ -130,7 +130,7 @@ func (d *decoder) appendElements(x []float64, encoded []byte, element *types.Typ
 	}
 	buffer := make([]byte, 0, 32)
 	for i := range a.N {
-		f := field{t: element.Undomained()}
+		f := field{t: element.BaseType()}
 		if !a.Elems.Null(i) {
 			f.datum = vector.AppendDatum(buffer, a.Elems, i)
 		}

@@ -53,7 +53,7 @@ func (d *decoder) learnLayout(t *types.Type, encoded []byte) error {
 	}
 	fields, headerEnd := make([]field, len(values)), len(encoded)
 	for i, v := range values {
-		if fields[i].t = v.Type.Undomained(); !v.Null(0) {
+		if fields[i].t = v.Type.BaseType(); !v.Null(0) {
 			fields[i].datum = vector.AppendDatum(nil, v, 0)
 			headerEnd -= len(fields[i].datum)
 		}

@@ -161,12 +161,12 @@ func (r *request) planColumns(fields []types.Field) (columns []dataset.Column, e
 }
 
 func isNumber(t *types.Type) bool {
-	return slices.Contains([]types.OID{types.OIDBool, types.OIDInt2, types.OIDInt4, types.OIDInt8, types.OIDFloat4, types.OIDFloat8, types.OIDNumeric}, t.Undomained().OID)
+	return slices.Contains([]types.OID{types.OIDBool, types.OIDInt2, types.OIDInt4, types.OIDInt8, types.OIDFloat4, types.OIDFloat8, types.OIDNumeric}, t.BaseType().OID)
 }
 
 // kindOf refuses categories such as dates, whose text could differ when the model predicts.
 func kindOf(t *types.Type, encoding string) (kind model.Kind, ok bool) {
-	switch t = t.Undomained(); {
+	switch t = t.BaseType(); {
 	case encoding == "tfidf":
 		return model.Text, true
 	case t.Category == 'S' || t.Category == 'E':
@@ -182,7 +182,7 @@ func kindOf(t *types.Type, encoding string) (kind model.Kind, ok bool) {
 // expression casts a column to the type that dataset.Reader takes.
 func expression(f types.Field, kind model.Kind) string {
 	casts := []string{"text"}
-	switch t := f.Type.Undomained(); {
+	switch t := f.Type.BaseType(); {
 	case kind == model.Category && t.OID == types.OIDNumeric: // 1.0 equals 1
 		return "pg_catalog.trim_scale(" + ext.QuoteName(f.Name) + ")::pg_catalog.text"
 	case kind == model.Number && t.OID == types.OIDBool:
@@ -191,7 +191,7 @@ func expression(f types.Field, kind model.Kind) string {
 		casts = []string{"float8"}
 	case kind == model.Array && t.Elem == nil:
 		casts = []string{"float4[]", "float8[]"}
-	case kind == model.Array && t.Elem.Undomained().OID == types.OIDBool:
+	case kind == model.Array && t.Elem.BaseType().OID == types.OIDBool:
 		casts = []string{"int4[]", "float8[]"}
 	case kind == model.Array:
 		casts = []string{"float8[]"}

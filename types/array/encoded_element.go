@@ -121,7 +121,7 @@ func Cut(b []byte, elem *types.Type, low, high int32, out *vector.Vector, i int)
 		return false
 	}
 	var header [oneDim]byte
-	out.SetJoined(i, AppendHeader(header[:0], types.OID(binary.LittleEndian.Uint32(b[2:])), []Dim{{int32(to - from), 1}}, false), b[first:end])
+	out.SetConcatenated(i, AppendHeader(header[:0], types.OID(binary.LittleEndian.Uint32(b[2:])), []Dim{{int32(to - from), 1}}, false), b[first:end])
 	return true
 }
 
@@ -140,9 +140,9 @@ func Push(b []byte, value *vector.Vector, row int, front bool, out *vector.Vecto
 	}
 	var small [64]byte
 	if front {
-		out.SetJoined(i, vector.AppendDatum(append(small[:0], b[:oneDim]...), value, row), b[oneDim:])
+		out.SetConcatenated(i, vector.AppendDatum(append(small[:0], b[:oneDim]...), value, row), b[oneDim:])
 	} else {
-		out.SetJoined(i, b, vector.AppendDatum(small[:0], value, row))
+		out.SetConcatenated(i, b, vector.AppendDatum(small[:0], value, row))
 	}
 	binary.LittleEndian.PutUint32(out.Bytes(i)[6:], uint32(dim.Length))
 	return true

@@ -17,7 +17,7 @@ func TestFollowerUpgradesWholeRows(t *testing.T) {
 		Columns: []desc.Column{{Name: "a", Type: types.OIDInt4}}, Checks: []desc.Check{{OID: 20003, Expr: list}}}
 	index := &desc.Relation{OID: 20004, Name: "i", Kind: desc.Index, Index: &desc.IndexDef{Table: table.OID, Keys: []desc.IndexKey{{Expr: list}}}}
 	s, _ := begin(t, kvtest.New())
-	r := Redone{Store: s}
+	r := ReplayedChanges{Store: s}
 	for _, o := range []desc.Object{index, table} {
 		r.changes = append(r.changes, change{database: desc.PostgresDatabase, id: o.ID(), object: o})
 	}

@@ -69,7 +69,7 @@ func (v *Vector) Choose(src *Vector, sel, at []int32) {
 		to, from, size := Of[View](v), Of[View](src), 0
 		for _, i := range sel {
 			to[i] = from[at[i]]
-			size += to[i].beside()
+			size += to[i].heapLen()
 		}
 		v.heap.size = size
 	default:
@@ -107,8 +107,8 @@ func (v *Vector) gatherCoded(to []View, src *Vector, codes, rows []int32) {
 	}
 }
 
-// beside returns the number of bytes that the view's value takes in a heap.
-func (v *View) beside() int {
+// heapLen returns the number of bytes that the view's value takes in a heap.
+func (v *View) heapLen() int {
 	if v.Len <= inline {
 		return 0
 	}
@@ -144,7 +144,7 @@ func (v *Vector) share(src *Vector, rows []int32) {
 			continue
 		}
 		to[k] = from[r]
-		size += to[k].beside()
+		size += to[k].heapLen()
 	}
 	v.heap.size = size
 	if len(src.Nulls) == 0 {

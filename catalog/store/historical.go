@@ -35,9 +35,9 @@ func rows(ctx context.Context, scan kv.Scanner, fn func(b *kv.Batch, i int) erro
 	}
 }
 
-// Then implements catalog.Store. It uses the current roles and other shared objects, plus those dropped since, which the old
+// SnapshotAt implements catalog.Store. It uses the current roles and other shared objects, plus those dropped since, which the old
 // objects may reference.
-func (s *Store) Then(ctx context.Context, view kv.View, database types.OID) (catalog.Snapshot, error) {
+func (s *Store) SnapshotAt(ctx context.Context, view kv.View, database types.OID) (catalog.Snapshot, error) {
 	now, err := s.latest(0) // the database may be gone
 	if err != nil {
 		return nil, err

@@ -39,15 +39,15 @@ type lifts struct {
 	// value such as 'today', so that it is valid for only one run.
 	learning, momentary bool
 	// rested is a ring of the plans whose executions are kept for reuse, and next is the index to replace next.
-	rested [mostRested]*cachedPlan
+	rested [maxIdleExecutions]*cachedPlan
 	next   int
 	counts planCounts
 	reads  *store.Reads // of the innermost recording, or nil
 }
 
-// mostRested limits the executions of complex plans, such as joins, that a session keeps for auto-parameterized statements.
+// maxIdleExecutions limits the executions of complex plans, such as joins, that a session keeps for auto-parameterized statements.
 // Unlike a plan, an execution holds memory for batches.
-const mostRested = 16
+const maxIdleExecutions = 16
 
 // rest adds a plan to the ring, and evicts the execution of the oldest one.
 func (l *lifts) rest(k *cachedPlan) {
@@ -58,7 +58,7 @@ func (l *lifts) rest(k *cachedPlan) {
 		old.idle, old.resting = weak.Pointer[execution]{}, false
 	}
 	l.rested[l.next], k.resting = k, true
-	l.next = (l.next + 1) % mostRested
+	l.next = (l.next + 1) % maxIdleExecutions
 }
 
 // lift is an entry of the statement cache. If prepared is nil, the text's literals cannot become parameters, or it was seen
@@ -126,7 +126,7 @@ func (s *Session) lifted(sql string) *lift {
 		found = made
 	}
 	if found.stay != nil {
-		found = s.particular(sql, l, found, snapshot)
+		found = s.liftForConstants(sql, l, found, snapshot)
 	}
 	if found == nil || found.prepared == nil || !found.literals.Read(found.params, l.Literals, &s.format, s.now) {
 		return nil
@@ -188,7 +188,7 @@ func (s *Session) learning(momentary func()) (end func()) {
 	s.lifts.learning, s.lifts.momentary = true, false
 	return func() {
 		s.lifts.learning = false
-		if len(s.heard.Take()) > 0 || s.lifts.momentary {
+		if len(s.notices.Take()) > 0 || s.lifts.momentary {
 			momentary()
 		}
 	}
@@ -218,8 +218,8 @@ func (s *Session) sameAs(sql string, made *lift) bool {
 	return err == nil && plancache.Equivalent(own.Root, made.plan.Root) && plancache.WorstCost(made.plan) <= 2*plancache.WorstCost(own)+plancache.PlanningCost
 }
 
-// particular returns the cache entry for the current values of the literals that stay constants.
-func (s *Session) particular(sql string, l *parser.Lifted, of *lift, snapshot catalog.Snapshot) *lift {
+// liftForConstants returns the cache entry for the current values of the literals that stay constants.
+func (s *Session) liftForConstants(sql string, l *parser.Lifted, of *lift, snapshot catalog.Snapshot) *lift {
 	key := plancache.KeyWith(l, of.stay)
 	if s.adaptsNow(l, of, s.lifts.known[string(key)] == nil) {
 		if made := s.adapt(sql, l, of); made != nil {
@@ -312,7 +312,7 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool, adaptive bool
 		if out.plan, err = s.planner(snapshot, params, true).Plan(query); err != nil {
 			out.prepared = nil
 		}
-	} else if replication.CheckReplicaIdentity(snapshot, made, nil) == nil && !query.ByRules() && s.current().hooks.Planners == nil {
+	} else if replication.CheckReplicaIdentity(snapshot, made, nil) == nil && !query.RewrittenByRules() && s.current().hooks.Planners == nil {
 		s.keepPlan(p, made, out.result, snapshot)
 	}
 	return out, nil
@@ -324,7 +324,7 @@ func (s *Session) parse(sql string) ([]parser.Statement, error) {
 		return list, nil
 	}
 	level := s.Format().Level
-	list, err := function.OfText(&s.env.Eval, sql, parser.Slow, func(sql string) ([]parser.Statement, error) { return parser.ParseAt(sql, level) })
+	list, err := function.AbandonableOnText(&s.env.Eval, sql, parser.Slow, func(sql string) ([]parser.Statement, error) { return parser.ParseAt(sql, level) })
 	if err == nil && len(list) == 1 && len(sql) <= 32 && list[0].Node.GetTransactionStmt() != nil {
 		if s.lifts.blocks == nil || len(s.lifts.blocks) >= maxLifts {
 			s.lifts.blocks = map[string][]parser.Statement{}

@@ -14,8 +14,8 @@ import (
 // The leader sends fragments of a distributed query to other nodes. This file only transports them; package distsql defines the
 // requests and responses.
 
-// mostOrder is the maximum size of a fragment request. The leader runs a larger one itself.
-const mostOrder = 16 << 20
+// maxFragmentRequest is the maximum size of a fragment request. The leader runs a larger one itself.
+const maxFragmentRequest = 16 << 20
 
 // Helpers returns the other nodes that could run a fragment now, if this node leads. They must have its version, since rows are
 // sent in their in-memory layout.
@@ -77,8 +77,8 @@ type idleLinks struct {
 	to map[uint64][]shareLink
 }
 
-// mostIdle limits the idle links to one node.
-const mostIdle = 4
+// maxIdleLinks limits the idle links to one node.
+const maxIdleLinks = 4
 
 func (p *idleLinks) take(to uint64) (l shareLink, found bool) {
 	p.mu.Lock()
@@ -92,7 +92,7 @@ func (p *idleLinks) take(to uint64) (l shareLink, found bool) {
 func (p *idleLinks) put(to uint64, l shareLink) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.to[to]) >= mostIdle {
+	if len(p.to[to]) >= maxIdleLinks {
 		l.conn.Close()
 		return
 	}
@@ -116,8 +116,8 @@ func (p *idleLinks) close(wanted func(id uint64) bool) {
 	}
 }
 
-// doShares serves fragment requests in turn, until the leader closes the link or is gone.
-func (m *Member) doShares(c *link.Conn) {
+// serveFragments serves fragment requests in turn, until the leader closes the link or is gone.
+func (m *Member) serveFragments(c *link.Conn) {
 	term := m.group.Status().Term
 	defer m.watched.add(c, func(s *consensus.Status) bool { return s.Term != term || s.Leader == 0 })()
 	ctx, cancel := context.WithCancel(m.life)
@@ -127,7 +127,7 @@ func (m *Member) doShares(c *link.Conn) {
 	defer cancel()
 	for {
 		var size uint32
-		if binary.Read(c, binary.BigEndian, &size) != nil || size > mostOrder {
+		if binary.Read(c, binary.BigEndian, &size) != nil || size > maxFragmentRequest {
 			return
 		}
 		order := make([]byte, size)

@@ -36,13 +36,13 @@ func filledIn(snapshot catalog.Snapshot) *filled {
 	}).(*filled)
 }
 
-// behind returns the transaction's snapshot timestamp if it predates the current storage of some table or index
+// outdatedSnapshot returns the transaction's snapshot timestamp if it predates the current storage of some table or index
 // (desc.Relation.Since), and otherwise 0. Such a transaction needs different plans from all others.
-func (s *Session) behind(snapshot catalog.Snapshot) uint64 {
+func (s *Session) outdatedSnapshot(snapshot catalog.Snapshot) uint64 {
 	if s.env.Txn == nil || s.newest {
 		return 0
 	} else if s.env.Txn.Options().Isolation == kv.ReadCommitted {
-		return s.borrowedBehind(snapshot)
+		return s.outdatedBorrowedSnapshot(snapshot)
 	}
 	if b := &s.standby; b.Coordinates { // a follower's descriptors have no Since
 		if b.AtSnapshot == nil {
@@ -51,21 +51,21 @@ func (s *Session) behind(snapshot catalog.Snapshot) uint64 {
 		if b.AtSnapshot.Version() == snapshot.Version() {
 			return 0
 		}
-		return s.keptSnapshot()
+		return s.transactionSnapshot()
 	}
 	newest := filledIn(snapshot).newest
 	if newest == 0 {
 		return 0
 	}
-	if at := s.keptSnapshot(); at < newest {
+	if at := s.transactionSnapshot(); at < newest {
 		return at
 	}
 	return 0
 }
 
-// borrowedBehind is the READ COMMITTED case, for a function that uses its caller's snapshot. Compression can outdate that
+// outdatedBorrowedSnapshot is the READ COMMITTED case, for a function that uses its caller's snapshot. Compression can outdate that
 // snapshot, since no lock prevents it.
-func (s *Session) borrowedBehind(snapshot catalog.Snapshot) uint64 {
+func (s *Session) outdatedBorrowedSnapshot(snapshot catalog.Snapshot) uint64 {
 	if s.calls.Borrows() && s.env.CatalogChanges == nil {
 		if newest := filledIn(snapshot).newestCopy; newest != 0 {
 			if view, err := s.calls.View(); err == nil && uint64(view.Snapshot()) < newest {
@@ -105,7 +105,7 @@ func (x *execution) followCompression(ctx context.Context, view kv.View) (kv.Vie
 	if s.newest {
 		return x.followInNewest(ctx, view)
 	}
-	at := s.behind(x.catalog)
+	at := s.outdatedSnapshot(x.catalog)
 	if at == 0 || at >= filledIn(x.catalog).newestCopy {
 		return view, nil
 	}
@@ -121,7 +121,7 @@ func (x *execution) followInNewest(ctx context.Context, view kv.View) (kv.View, 
 	if s.env.Txn.Options().Isolation == kv.ReadCommitted || !x.locksRows() {
 		return view, nil
 	}
-	if newest := filledIn(x.catalog).newestCopy; newest == 0 || newest <= s.keptSnapshot() {
+	if newest := filledIn(x.catalog).newestCopy; newest == 0 || newest <= s.transactionSnapshot() {
 		return view, nil
 	}
 	var tables []*desc.Relation
@@ -137,9 +137,9 @@ func (x *execution) locksRows() bool {
 	return slices.ContainsFunc(x.plan.Uses, func(u logical.Use) bool { return u.Mode > uint8(kv.AccessShare) })
 }
 
-// keptSnapshot returns the snapshot timestamp of a transaction above READ COMMITTED. It takes the snapshot if there is none
+// transactionSnapshot returns the snapshot timestamp of a transaction above READ COMMITTED. It takes the snapshot if there is none
 // yet.
-func (s *Session) keptSnapshot() uint64 {
+func (s *Session) transactionSnapshot() uint64 {
 	ctx := s.engine.Context
 	if i := s.mu.running; i != nil && s.engine.Placement().Has(uint32(s.env.Database.OID)) { // it may wait for other nodes
 		ctx = i
@@ -157,12 +157,12 @@ func (s *Session) withLeaving(latest catalog.Snapshot) catalog.Snapshot {
 	if !s.env.Queried || s.env.Txn == nil || s.newest || s.env.Txn.Options().Isolation == kv.ReadCommitted {
 		return latest
 	}
-	return s.engine.Catalog.WithLeaving(latest, s.keptSnapshot)
+	return s.engine.Catalog.WithDetachingPartitions(latest, s.transactionSnapshot)
 }
 
 // writable refuses to lock or change rows of a table that was rewritten after the transaction's snapshot.
 func (s *Session) writable(snapshot catalog.Snapshot, uses []logical.Use) error {
-	at := s.behind(snapshot)
+	at := s.outdatedSnapshot(snapshot)
 	if at != 0 && s.standby.Coordinates {
 		return s.standby.CheckSameStorage(snapshot, uses)
 	}

@@ -11,8 +11,8 @@ import (
 // leftKey is the memo key of the snapshot that includes the partitions detached since a commit.
 type leftKey struct{ since uint64 }
 
-// WithLeaving implements catalog.Store.
-func (s *Store) WithLeaving(of catalog.Snapshot, at func() uint64) catalog.Snapshot {
+// WithDetachingPartitions implements catalog.Store.
+func (s *Store) WithDetachingPartitions(of catalog.Snapshot, at func() uint64) catalog.Snapshot {
 	now, ok := of.(*snapshot)
 	if !ok || len(now.own.parting) == 0 {
 		return of

@@ -7,9 +7,9 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// PlaceInBody converts an error's position in a function's body to a position in the CREATE FUNCTION statement, if the body
+// LocateErrorInBody converts an error's position in a function's body to a position in the CREATE FUNCTION statement, if the body
 // occurs there exactly once.
-func PlaceInBody(sql string, err error) {
+func LocateErrorInBody(sql string, err error) {
 	e := pgerr.Of(err)
 	if e.InternalPosition == 0 {
 		return

@@ -25,7 +25,7 @@ func (s *Session) generic(ctx context.Context, p *Prepared, node *pg.Node, param
 		return err
 	}
 	defer x.close()
-	if x.ruled != nil || x.plan.Fixed || s.behind(x.catalog) != 0 || p.customs.Beat(plancache.WorstCost(x.plan)) {
+	if x.ruled != nil || x.plan.Fixed || s.outdatedSnapshot(x.catalog) != 0 || p.customs.Beat(plancache.WorstCost(x.plan)) {
 		p.customs.Postpone()
 	} else {
 		s.keepPlan(p, x.plan, x.result.query, x.catalog)

@@ -68,7 +68,7 @@ func TestWatched(t *testing.T) {
 	sizes := vector.New(types.Int4, 3)
 	copy(vector.Of[int32](sizes), []int32{1, 1 << 30, 2})
 	maker := function.Map1C(func(c *function.Call, size int32) (string, error) {
-		if err := c.Room(int64(size)); err != nil || size < budget.Large {
+		if err := c.Reserve(int64(size)); err != nil || size < budget.Large {
 			return "short", err
 		}
 		cancel()

@@ -28,7 +28,7 @@ func Quiet(e expr.Expr) bool {
 
 // wellFormed reports whether a call is LIKE with a constant pattern without escapes. A trailing escape would be an error.
 func wellFormed(n *expr.Call) bool {
-	if len(n.Args) != 2 || !strings.HasSuffix(n.Func.Name, "like") || collate.Loose(uint32(n.Under())) {
+	if len(n.Args) != 2 || !strings.HasSuffix(n.Func.Name, "like") || collate.Loose(uint32(n.InputCollation())) {
 		return false
 	}
 	c, ok := n.Args[1].(*expr.Const)

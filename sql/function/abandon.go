@@ -11,16 +11,16 @@ import (
 	"datapunk/types/vector"
 )
 
-// mostLeft limits the abandoned calls that may run at once. At the limit, further calls run synchronously.
-const mostLeft = 8
+// maxAbandoned limits the abandoned calls that may run at once. At the limit, further calls run synchronously.
+const maxAbandoned = 8
 
 // left counts the abandoned calls that are still running.
 var left atomic.Int32
 
-// Leave runs work that cannot be interrupted. If the statement ends first, it abandons the work and returns gone = true. The
+// RunAbandonable runs work that cannot be interrupted. If the statement ends first, it abandons the work and returns gone = true. The
 // work must therefore not share mutable state with the caller.
-func (e *Env) Leave(work func() error) (gone bool, err error) {
-	if e == nil || e.Aside == nil || e.Context == nil || left.Load() >= mostLeft {
+func (e *Env) RunAbandonable(work func() error) (gone bool, err error) {
+	if e == nil || e.Aside == nil || e.Context == nil || left.Load() >= maxAbandoned {
 		return false, work()
 	}
 	var fault string
@@ -53,14 +53,14 @@ func (e *Env) Leave(work func() error) (gone bool, err error) {
 	}
 }
 
-// OfText calls work on a text, for example to parse it. If the text has at least slow bytes, the work is abandoned when the
+// AbandonableOnText calls work on a text, for example to parse it. If the text has at least slow bytes, the work is abandoned when the
 // statement ends.
-func OfText[T any](e *Env, text string, slow int, work func(string) (T, error)) (none T, err error) {
+func AbandonableOnText[T any](e *Env, text string, slow int, work func(string) (T, error)) (none T, err error) {
 	if len(text) < slow {
 		return work(text)
 	}
 	made := new(T)
-	if _, err := e.Leave(func() (err error) {
+	if _, err := e.RunAbandonable(func() (err error) {
 		*made, err = work(text)
 		return err
 	}); err != nil {
@@ -74,14 +74,14 @@ func IsLong(v *vector.Vector, i int) bool {
 	return v.Phys() == types.Bytes && v.Len(i) >= budget.Large && !v.Null(i)
 }
 
-// Apart calls work on row i of v. For a long value it passes a private vector, and abandons the work if the statement ends
+// AbandonableOnRow calls work on row i of v. For a long value it passes a private vector, and abandons the work if the statement ends
 // first. So work must not use any other mutable state.
-func Apart[T any](e *Env, v *vector.Vector, i int, work func(v *vector.Vector, i int) (T, error)) (none T, err error) {
+func AbandonableOnRow[T any](e *Env, v *vector.Vector, i int, work func(v *vector.Vector, i int) (T, error)) (none T, err error) {
 	if !IsLong(v, i) {
 		return work(v, i)
 	}
-	held, made := v.Held(i), new(T)
-	if gone, err := e.Leave(func() (err error) {
+	held, made := v.CopyRow(i), new(T)
+	if gone, err := e.RunAbandonable(func() (err error) {
 		*made, err = work(held, i)
 		return err
 	}); gone || err != nil {

@@ -35,14 +35,14 @@ func (s *Store) Frozen() func(database types.OID) (catalog.Snapshot, error) {
 	return then.Latest
 }
 
-// Redone collects the catalog changes of the commits that a follower replays, until they are published.
-type Redone struct {
+// ReplayedChanges collects the catalog changes of the commits that a follower replays, until they are published.
+type ReplayedChanges struct {
 	Store   *Store
 	changes []change
 }
 
 // Step records a replayed write to Storage.
-func (r *Redone) Step(step *kv.Step) error {
+func (r *ReplayedChanges) Step(step *kv.Step) error {
 	value := step.Value
 	if step.Kind == kv.StepDelete {
 		value = nil
@@ -61,14 +61,14 @@ func (r *Redone) Step(step *kv.Step) error {
 }
 
 // Dirty reports whether there is something to publish.
-func (r *Redone) Dirty() bool { return len(r.changes) > 0 }
+func (r *ReplayedChanges) Dirty() bool { return len(r.changes) > 0 }
 
 // Forget discards the recorded changes.
-func (r *Redone) Forget() { r.changes = nil }
+func (r *ReplayedChanges) Forget() { r.changes = nil }
 
 // Sizes reports what the recorded changes imply for row counts. It calls made for each new storage, and counted for each
 // storage whose rows the leader has recounted.
-func (r *Redone) Sizes(made func(storage uint32), counted func(storage uint32, rows float64)) {
+func (r *ReplayedChanges) Sizes(made func(storage uint32), counted func(storage uint32, rows float64)) {
 	for _, c := range r.changes {
 		before, err := r.Store.Latest(c.database)
 		if err != nil {
@@ -89,7 +89,7 @@ func (r *Redone) Sizes(made func(storage uint32), counted func(storage uint32, r
 }
 
 // Publish makes the recorded changes visible to all sessions.
-func (r *Redone) Publish() {
+func (r *ReplayedChanges) Publish() {
 	database := types.OID(0)
 	for _, c := range r.changes { // usually all are in one database, whose state is then copied only once
 		database = max(database, c.database)
@@ -105,7 +105,7 @@ func (r *Redone) Publish() {
 }
 
 // upgrade converts the descriptors that a leader of an earlier version wrote, as Open does.
-func (r *Redone) upgrade() {
+func (r *ReplayedChanges) upgrade() {
 	changed := map[[2]types.OID]*desc.Relation{}
 	for _, c := range r.changes {
 		if rel, ok := c.object.(*desc.Relation); ok {

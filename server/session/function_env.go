@@ -86,7 +86,7 @@ func (a activity) XID(assign bool) uint64 {
 
 func (a activity) NextXID() uint64 { return uint64(a.s.engine.DB.NextXID()) }
 
-func (a activity) Fate(xid uint64) (string, error) {
+func (a activity) TransactionStatus(xid uint64) (string, error) {
 	fate := a.s.engine.DB.Fate(kv.XID(xid))
 	if t := shard.Of(a.s.env.Txn); t != nil {
 		var err error
@@ -117,7 +117,7 @@ func (a activity) Reload() bool                  { return a.s.engine.Reload() ==
 func (a activity) ClientAddress() netip.AddrPort { return a.s.backend.Status().Client }
 func (a activity) ServerAddress() netip.AddrPort { return a.s.backend.Status().Server }
 func (a activity) BackendStart() int64           { return int64(a.s.backend.Started) }
-func (a activity) Isolated() bool                { return a.s.engine.Follows() }
+func (a activity) IsFollower() bool              { return a.s.engine.Follows() }
 
 func (a activity) Notify(channel, payload string) error { return a.s.notify.Notify(channel, payload) }
 
@@ -127,7 +127,7 @@ func (a activity) Export() (string, error) {
 	return name, err
 }
 
-func (a activity) Unheard() float64 { return a.s.engine.notifications.Usage() }
+func (a activity) NotificationQueueUsage() float64 { return a.s.engine.notifications.Usage() }
 
 // runner implements function.Runner. Its internal statements run in the current transaction, but also see rows committed after
 // its snapshot, since constraints hold for those too.
@@ -150,7 +150,7 @@ func (r runner) For(owner types.OID, sql string, params []*vector.Vector, fn fun
 
 // Select runs a query as the user. Error positions refer to its text.
 func (r runner) Select(sql string, check func([]types.Field) error, fn func(row []*vector.Vector, i int) error) error {
-	if err := r.s.calls.Deeper(); err != nil {
+	if err := r.s.calls.CheckDepth(); err != nil {
 		return err
 	}
 	list, err := parser.Parse(sql)
@@ -168,7 +168,7 @@ func (r runner) Select(sql string, check func([]types.Field) error, fn func(row 
 
 // Execute runs statements as the user, and gives the rows of the last.
 func (r runner) Execute(sql string, check func([]types.Field) error, fn func(row []*vector.Vector, i int) error) error {
-	if err := r.s.calls.Deeper(); err != nil {
+	if err := r.s.calls.CheckDepth(); err != nil {
 		return err
 	}
 	list, err := parser.Parse(sql)
@@ -233,7 +233,7 @@ func (r runner) kept(key ownKey, params []*vector.Vector, fn func(row []*vector.
 			return err
 		}
 		p = &Prepared{sql: key.sql, statement: &list[0], internal: true, adjust: func(b *bind.Binder) {
-			if b.Own = true; key.schema != 0 {
+			if b.Internal = true; key.schema != 0 {
 				b.SearchPath = []types.OID{key.schema}
 				b.Unchecked()
 			}

@@ -9,9 +9,9 @@ import (
 	"datapunk/types"
 )
 
-// known interns the types of a database through weak pointers. Types are compared by address, so a type that a catalog change
+// typeInterner interns the types of a database through weak pointers. Types are compared by address, so a type that a catalog change
 // does not affect must remain the same *types.Type: a running function may hold values of it.
-type known struct {
+type typeInterner struct {
 	mu    sync.Mutex
 	types map[outline][]weak.Pointer[types.Type] // several while a transaction changes one
 }
@@ -23,12 +23,12 @@ type outline struct {
 }
 
 // one returns the interned type that is equal to t. If there is none, it interns t.
-func (k *known) one(t *types.Type) *types.Type {
+func (k *typeInterner) one(t *types.Type) *types.Type {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	key := outline{t.OID, len(t.Labels), len(t.Fields)}
 	for _, w := range k.types[key] {
-		if old := w.Value(); old != nil && old.Alike(t) {
+		if old := w.Value(); old != nil && old.SameDefinition(t) {
 			return old
 		}
 	}
@@ -41,7 +41,7 @@ func (k *known) one(t *types.Type) *types.Type {
 }
 
 // forget removes the entries for a key whose types have been garbage collected.
-func (k *known) forget(key outline) {
+func (k *typeInterner) forget(key outline) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	left := slices.DeleteFunc(k.types[key], func(w weak.Pointer[types.Type]) bool { return w.Value() == nil })

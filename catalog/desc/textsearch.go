@@ -66,7 +66,7 @@ func (d *SearchDictionary) Lookup() Lookup { return d.lookup(ClassTSDictionary) 
 
 // Needs returns the schema, and the template of an extension.
 func (d *SearchDictionary) Needs() []Need {
-	return appendUsers([]Need{d.needsSchema()}, ClassTSTemplate, d.Template)
+	return appendUserDependencies([]Need{d.needsSchema()}, ClassTSTemplate, d.Template)
 }
 
 // Duplicate returns a mutable copy, which shares its options with the original.
@@ -91,7 +91,7 @@ func (t *SearchTemplate) Lookup() Lookup { return t.lookup(ClassTSTemplate) }
 
 // Needs returns the schema and the functions.
 func (t *SearchTemplate) Needs() []Need {
-	return appendUsers([]Need{t.needsSchema()}, ClassProc, t.Init, t.Lexize)
+	return appendUserDependencies([]Need{t.needsSchema()}, ClassProc, t.Init, t.Lexize)
 }
 
 // Duplicate returns a mutable copy.

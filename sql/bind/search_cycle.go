@@ -32,7 +32,7 @@ func (b *Binder) trail(q *query, n *pg.CommonTableExpr, cte *logical.CTE, left *
 	if left.SetOp != nil {
 		return nil, pgerr.New(pgerr.FeatureNotSupported, "with a SEARCH or CYCLE clause, the left side of the UNION must be a SELECT")
 	}
-	cte.Trail = &logical.Trail{Own: len(cte.Cols), Left: left}
+	cte.Trail = &logical.SearchCycleColumns{Own: len(cte.Cols), Left: left}
 	var out []trailColumn
 	if c := n.SearchClause; c != nil {
 		by, err := b.trailBy(cte, c.SearchColList, "search", c.Location)
@@ -131,7 +131,7 @@ func (b *Binder) cycle(q *query, c *pg.CTECycleClause, cte *logical.CTE, search 
 	if err != nil {
 		return nil, err
 	}
-	if _, err := b.ownOperator("<>", t, -1); err != nil || t.Undomained() == types.JSON || t.Undomained().Category == 'G' {
+	if _, err := b.ownOperator("<>", t, -1); err != nil || t.BaseType() == types.JSON || t.BaseType().Category == 'G' {
 		return nil, pgerr.Newf(pgerr.UndefinedFunction, "could not identify an equality operator for type %s", b.FormatType(t))
 	}
 	syntax := func(text string, args ...any) error { return b.Errorf(c.Location, pgerr.SyntaxError, text, args...) }

@@ -12,9 +12,9 @@ import (
 // Most stable functions need only the session's output formats, time zone and clocks. A parallel worker may call those, with a
 // copy of the formats.
 
-// Beside returns an Env for a goroutine that runs concurrently with the session. It copies the current formats, since the
+// ForWorker returns an Env for a goroutine that runs concurrently with the session. It copies the current formats, since the
 // session may meanwhile call a function whose SET clause changes them.
-func (e *Env) Beside() *Env {
+func (e *Env) ForWorker() *Env {
 	if e == nil || e.Format == nil {
 		return e
 	}
@@ -30,17 +30,17 @@ func (e *Env) Beside() *Env {
 	return &env
 }
 
-// OfTime reports whether f is a stable built-in function that depends only on the time zone, the date styles, and the start
+// DependsOnlyOnTime reports whether f is a stable built-in function that depends only on the time zone, the date styles, and the start
 // times of the transaction and the statement.
-func (f *Func) OfTime() bool {
-	if f.Volatility != Stable || !f.Own() || f.Impl == nil || strings.HasPrefix(f.Name, "pg_") {
+func (f *Func) DependsOnlyOnTime() bool {
+	if f.Volatility != Stable || !f.IsBuiltin() || f.Impl == nil || strings.HasPrefix(f.Name, "pg_") {
 		return false
 	}
 	return timely(f.Return) || slices.ContainsFunc(f.Args, timely)
 }
 
-// Own reports whether f is a built-in function of pg_catalog, rather than one that a user or an extension created there.
-func (f *Func) Own() bool { return f.Schema == types.PgCatalog && f.OID < types.FirstUser }
+// IsBuiltin reports whether f is a built-in function of pg_catalog, rather than one that a user or an extension created there.
+func (f *Func) IsBuiltin() bool { return f.Schema == types.PgCatalog && f.OID < types.FirstUser }
 
 func timely(t *types.Type) bool {
 	switch t.OID {
@@ -50,10 +50,10 @@ func timely(t *types.Type) bool {
 	return false
 }
 
-// Prints reports whether f is a stable function that needs only the session's formats, provided that its arguments are
+// DependsOnlyOnFormats reports whether f is a stable function that needs only the session's formats, provided that its arguments are
 // SelfContained.
-func (f *Func) Prints() bool {
-	return f.Volatility == Stable && f.Own() && f.Impl != nil && printing[f.Name]
+func (f *Func) DependsOnlyOnFormats() bool {
+	return f.Volatility == Stable && f.IsBuiltin() && f.Impl != nil && printing[f.Name]
 }
 
 var printing = map[string]bool{

@@ -36,7 +36,7 @@ func leavable(fn *function.Func, args []*vector.Vector) bool {
 		return false
 	}
 	return fn.Volatility == function.Immutable ||
-		(fn.Prints() || bySearch[fn.Name]) && !slices.ContainsFunc(args, func(v *vector.Vector) bool { return v != nil && !function.SelfContained(v.Type) })
+		(fn.DependsOnlyOnFormats() || bySearch[fn.Name]) && !slices.ContainsFunc(args, func(v *vector.Vector) bool { return v != nil && !function.SelfContained(v.Type) })
 }
 
 // bySearch lists the stable functions that may run for long, and also need the session's text search objects.
@@ -113,11 +113,11 @@ func (e *Env) StartSet(fn *function.Func, c *function.Call, args []*vector.Vecto
 	}
 	own, held := *c, make([]*vector.Vector, len(args))
 	for k, v := range args {
-		held[k] = v.Held(0)
+		held[k] = v.CopyRow(0)
 	}
 	own.State, own.Taken = nil, 0
 	var rows function.Rows
-	if _, err := e.Leave(func() (err error) {
+	if _, err := e.RunAbandonable(func() (err error) {
 		defer own.Taken.Release()
 		rows, err = fn.Impl.Set(&own, held)
 		return err
@@ -152,7 +152,7 @@ func (s *call) aside(row int32) error {
 	own := &call{fn: s.fn, run: s.run, output: s.output, vals: make([]*vector.Vector, len(s.vals))}
 	for k, v := range s.vals {
 		if v != nil {
-			own.vals[k] = v.Held(int(row))
+			own.vals[k] = v.CopyRow(int(row))
 		}
 	}
 	stable := s.fn.Volatility != function.Immutable
@@ -162,7 +162,7 @@ func (s *call) aside(row int32) error {
 		own.run.Env, own.run.State = env, nil // a state may point to the session
 	}
 	s.run.State, s.run.Taken, s.out = nil, 0, vector.Vector{}
-	gone, err := s.env.Leave(func() error {
+	gone, err := s.env.RunAbandonable(func() error {
 		defer own.run.Taken.Release()
 		return own.fn.Impl.Eval(&own.run, own.vals, []int32{row}, &own.out)
 	})

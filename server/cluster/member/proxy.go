@@ -56,14 +56,14 @@ func (m *Member) watch() {
 	}
 }
 
-// Carrier is the link of a proxied session.
-type Carrier struct {
+// ProxyLink is the link of a proxied session.
+type ProxyLink struct {
 	*link.Conn
 	forget func()
 }
 
 // Close closes the link, which ends the remote session.
-func (c *Carrier) Close() error {
+func (c *ProxyLink) Close() error {
 	c.forget()
 	return c.Conn.Close()
 }
@@ -75,8 +75,8 @@ func (c *canceller) Close() error {
 	return nil
 }
 
-// Carry opens a link for proxying a session to the leader. It returns nil if no other node is known to lead.
-func (m *Member) Carry(ctx context.Context) (*Carrier, error) {
+// DialLeaderSession opens a link for proxying a session to the leader. It returns nil if no other node is known to lead.
+func (m *Member) DialLeaderSession(ctx context.Context) (*ProxyLink, error) {
 	then := m.group.Status()
 	if then.Leader == 0 || then.Leader == m.self {
 		return nil, nil
@@ -89,7 +89,7 @@ func (m *Member) Carry(ctx context.Context) (*Carrier, error) {
 		return nil, err
 	}
 	heard, deposed := m.Clock.Now(), false
-	return &Carrier{c, m.watched.add(c, func(s *consensus.Status) bool {
+	return &ProxyLink{c, m.watched.add(c, func(s *consensus.Status) bool {
 		if deposed { // a leader that hands over has had time to send its final messages
 			return true
 		}

@@ -54,7 +54,7 @@ func (s *Session) viewOf(env *op.Env) kv.View {
 
 // OpenView implements call.Session.
 func (l language) OpenView() (kv.View, error) {
-	if l.s.calls.Steady() { // called by an expression of a volatile routine, which sees what its statement has written so far
+	if l.s.calls.NonVolatile() { // called by an expression of a volatile routine, which sees what its statement has written so far
 		l.s.env.Txn.NextCommand()
 	}
 	l.s.setScope(shard.Global)

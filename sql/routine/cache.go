@@ -22,10 +22,10 @@ type kept struct {
 // functions are the users' functions of a catalog.
 func functions(own *function.Registry, c catalog.Snapshot) function.Users {
 	old := &kept{}
-	if found, ok := own.Lately.Load(c.Database()); ok {
+	if found, ok := own.RoutineCache.Load(c.Database()); ok {
 		old = found.(*kept)
 	}
-	now := &kept{typing: c.Typing(), descriptors: make([]*desc.Function, 0, c.Count(desc.ClassProc))}
+	now := &kept{typing: c.TypesToken(), descriptors: make([]*desc.Function, 0, c.Count(desc.ClassProc))}
 	now.users.Funcs = make([]*function.Func, 0, c.Count(desc.ClassProc))
 	now.settled = make([]bool, 0, c.Count(desc.ClassProc))
 	gone, come := map[*function.Func]bool{}, []*function.Func(nil)
@@ -58,7 +58,7 @@ func functions(own *function.Registry, c catalog.Snapshot) function.Users {
 		gone[old.users.Funcs[k]] = true
 	}
 	now.users.Named = merged(old.users.Named, gone, come)
-	own.Lately.Store(c.Database(), now)
+	own.RoutineCache.Store(c.Database(), now)
 	return now.users
 }
 

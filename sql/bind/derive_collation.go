@@ -152,7 +152,7 @@ func (cl *collator) decided(key expr.Expr, location int32) error {
 		return c == types.NoCollation && derives(e)
 	})
 	if len(met) < 2 {
-		return function.Undecided(function.Comparison)
+		return function.IndeterminateCollationError(function.Comparison)
 	}
 	return cl.conflict(met[0], met[1], location)
 }

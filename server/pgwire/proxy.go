@@ -19,8 +19,8 @@ import (
 // pg_is_in_recovery() if that is not reported. So a proxied client is not sent the parameter, and its session stays on this
 // node if its first query is that probe (probe.go).
 
-// Far is a session on another node, to which a connection is proxied. It is ready for its first query.
-type Far struct {
+// RemoteSession is a session on another node, to which a connection is proxied. It is ready for its first query.
+type RemoteSession struct {
 	link     net.Conn
 	in       *bufio.Reader
 	greeting []byte // the startup messages to forward to the client
@@ -32,9 +32,9 @@ type Far struct {
 	Node string
 }
 
-// Greet opens a session on the node at the other end of a link, which asks for no password. A refusal is returned as a
+// OpenRemote opens a session on the node at the other end of a link, which asks for no password. A refusal is returned as a
 // *pgerr.Error.
-func Greet(link net.Conn, user, database string, options map[string]string) (*Far, error) {
+func OpenRemote(link net.Conn, user, database string, options map[string]string) (*RemoteSession, error) {
 	c := &Conn{net: link, wire: link, in: bufio.NewReaderSize(link, readBuffer), out: make([]byte, 4)}
 	c.int32(protocol3)
 	for name, value := range options {
@@ -48,7 +48,7 @@ func Greet(link net.Conn, user, database string, options map[string]string) (*Fa
 	if c.flush(); c.err != nil {
 		return nil, c.err
 	}
-	far := &Far{link: link, in: c.in, Node: "the leader"}
+	far := &RemoteSession{link: link, in: c.in, Node: "the leader"}
 	for {
 		kind, body, err := c.readUpTo(2 * maxStartup)
 		switch {
@@ -93,8 +93,8 @@ func readError(body []byte) *pgerr.Error {
 	}
 }
 
-// CancelFar sends a cancel request over a link, and waits until the other node has handled it.
-func CancelFar(link net.Conn, pid int32, secret uint32) {
+// CancelRemote sends a cancel request over a link, and waits until the other node has handled it.
+func CancelRemote(link net.Conn, pid int32, secret uint32) {
 	var packet []byte
 	for _, n := range []uint32{16, codeCancel, uint32(pid), secret} {
 		packet = binary.BigEndian.AppendUint32(packet, n)
@@ -105,11 +105,11 @@ func CancelFar(link net.Conn, pid int32, secret uint32) {
 }
 
 // Abandon closes the link. The client is told that the other node is gone, and that the outcome of a commit is unknown.
-func (f *Far) Abandon() { f.link.Close() }
+func (f *RemoteSession) Abandon() { f.link.Close() }
 
-// carry forwards bytes between the client and the leader until either disconnects. stays reports that the client wants this
+// proxy forwards bytes between the client and the leader until either disconnects. stays reports that the client wants this
 // node instead, and has received all of the leader's responses.
-func (c *Conn) carry(far *Far) (stays bool) {
+func (c *Conn) proxy(far *RemoteSession) (stays bool) {
 	c.out = append(c.out, far.greeting...)
 	c.flush()
 	var leaving atomic.Bool // this side is closing the link
@@ -119,7 +119,7 @@ func (c *Conn) carry(far *Far) (stays bool) {
 		if _, _ = io.Copy(c.net, io.TeeReader(far.in, &m)); leaving.Load() {
 			return
 		}
-		_ = c.net.SetWriteDeadline(time.Now().Add(lastWords))
+		_ = c.net.SetWriteDeadline(time.Now().Add(finalWriteTimeout))
 		if m.between() && m.last != 'E' {
 			last := &Conn{net: c.net, wire: c.net}
 			last.report('E', fatal(pgerr.ConnectionFailure, "terminating connection because %s is gone", far.Node).
@@ -132,8 +132,8 @@ func (c *Conn) carry(far *Far) (stays bool) {
 		c.reading.Lock()
 		defer c.reading.Unlock()
 		if _, err := c.in.WriteTo(far.link); err != nil && !isTimeout(err) { // the other goroutine may still send a final error
-			_ = c.net.SetWriteDeadline(time.Now().Add(lastWords))
-			_ = far.link.SetReadDeadline(time.Now().Add(lastWords))
+			_ = c.net.SetWriteDeadline(time.Now().Add(finalWriteTimeout))
+			_ = far.link.SetReadDeadline(time.Now().Add(finalWriteTimeout))
 			down.Wait()
 		}
 		_ = c.net.SetWriteDeadline(time.Unix(1, 0))
