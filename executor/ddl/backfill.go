@@ -10,7 +10,7 @@ import (
 // builds and table rewrites.
 func (x *Executor) backfill() *backfill.Runner {
 	r := &backfill.Runner{Context: x.Context, Txn: x.Txn, Writer: x.Writer, Env: x.Env, Counters: x.Session, ForOwner: x.ForMaintenance,
-		LockTimeout: x.LockTimeout, MemoryLimit: x.MemoryLimit, Tally: x.Tally, Progress: x.Progress, Indexing: x.Indexing, Online: x.Online,
+		LockTimeout: x.LockTimeout, MemoryLimit: x.MemoryLimit(), Tally: x.Tally, Progress: x.Progress, Indexing: x.Indexing, Online: x.Online,
 		Binder: func() *bind.Binder { return x.env.Bind("", x.Writer.Snapshot(), nil, false) }}
 	if x.Session != nil {
 		r.Segments = x.Session.Segments

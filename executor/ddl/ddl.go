@@ -95,7 +95,8 @@ func DropSchema(ctx context.Context, catalogs *store.Store, database types.OID, 
 	env := &stmtenv.Env{}
 	env.Catalogs = catalogs
 	env.SearchPath = func(catalog.Snapshot, bool) []types.OID { return nil }
-	x := &Executor{env: env, Hooks: &Hooks{}, Context: ctx, Txn: txn, Writer: w, Database: database, User: desc.Superuser,
+	hooks := &Hooks{MemoryLimit: func() int64 { return 0 }}
+	x := &Executor{env: env, Hooks: hooks, Context: ctx, Txn: txn, Writer: w, Database: database, User: desc.Superuser,
 		Notice: func(*pgerr.Error) {}}
 	return x.Prepare().Run(&logical.Drop{What: "SCHEMA", Objects: []desc.ID{schema}, Cascade: true})
 }

@@ -26,7 +26,7 @@ type site struct {
 
 func newSite(t *testing.T) site {
 	env := envtest.New(t)
-	hooks := &ddl.Hooks{MemoryLimit: 1 << 30, ForMaintenance: env.AsOwner}
+	hooks := &ddl.Hooks{MemoryLimit: func() int64 { return 1 << 30 }, ForMaintenance: env.AsOwner}
 	return site{t, env, ddl.New(t.Context(), env.Env, hooks, env.CatalogChanges).Prepare()}
 }
 

@@ -18,8 +18,8 @@ type Hooks struct {
 	Session  op.Session
 	Tally    *tally.Session
 	Progress *tally.Progress
-	// MemoryLimit is the budget of all statements of the node, in bytes.
-	MemoryLimit int64
+	// MemoryLimit returns the budget of all statements of the node, in bytes. It changes when the node is resized.
+	MemoryLimit func() int64
 	// VolatileError is set in a dry run, which must not call volatile functions. It is returned instead of evaluating a
 	// volatile partition bound.
 	VolatileError error

@@ -61,7 +61,7 @@ func (s *session) run(sql string, node *pg.Node, params []*vector.Vector, each r
 		if err != nil {
 			return err
 		}
-		hooks := &ddl.Hooks{Session: s, MemoryLimit: 1 << 30, ForMaintenance: env.AsOwner}
+		hooks := &ddl.Hooks{Session: s, MemoryLimit: func() int64 { return 1 << 30 }, ForMaintenance: env.AsOwner}
 		return ddl.New(env.Context(), env.Env, hooks, env.CatalogChanges).Prepare().Run(change)
 	}
 	var paramTypes []*types.Type

@@ -8,7 +8,7 @@ import (
 
 func (s *service) openTablespaces() {
 	s.tablespaces = &tablespace.Mover{Context: s.living, Meta: s.db, Routed: s.routed, Catalog: s.engine.Catalog, Clock: s.clock,
-		EachReplica: s.eachReplica, Follows: s.engine.Follows, Logf: s.journal.Printf,
+		EachReplica: s.eachReplica, Follows: s.engine.Follows, IsStandby: s.IsStandby, Logf: s.journal.Printf,
 		Setting: func(name string) string { return s.extensions.Setting(name) },
 		Peers:   func() *peercache.Cold { return s.peerCaches.cold }}
 	s.engine.Tablespaces = s.tablespaces

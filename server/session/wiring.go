@@ -277,7 +277,7 @@ func (s *Session) ddlHooks() *ddl.Hooks {
 	}
 	w.ddlHooks = &ddl.Hooks{
 		Session: operators{s}, Tally: s.tally, Progress: &s.backend.Progress,
-		MemoryLimit: e.Memory.Limit(), VolatileError: e.dryRun.VolatileError(),
+		MemoryLimit: w.upkeep.MemoryLimit, VolatileError: e.dryRun.VolatileError(),
 		Sessions: backends.Others{Node: &e.Sessions, Of: &w.backends}, Objects: object.Roles{Session: extSession{s}}, Tablespaces: e.Tablespaces,
 		ForMaintenance: s.forMaintenance, CheckSetting: s.checkStoredSetting, CheckLabel: s.checkLabel, CheckProcedure: s.calls.Check,
 		CheckDictionary: textsearch.New(&s.env).Check, Verifier: s.verifier, InheritedSettings: s.loginQuotas, StoredObject: governor.DescribeGroup,

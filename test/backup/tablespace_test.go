@@ -11,6 +11,7 @@ import (
 
 	"datapunk/internal/simulation"
 	"datapunk/internal/testsize"
+	"datapunk/server/node"
 	"datapunk/server/nodetest"
 	"datapunk/server/servertest"
 )
@@ -156,4 +157,25 @@ func TestTablespacePolicy(t *testing.T) {
 	bo.Fails(remove, "must be owner")
 	al.Run(remove)
 	al.Fails(remove, "has no tiering policy")
+}
+
+// A standby has to outlive its primary's disks, so it keeps all tablespaces in its data directory.
+func TestStandbyLeavesTablespacesAlone(t *testing.T) {
+	testsize.Slow(t)
+	location := t.TempDir()
+	_, primary, target := servertest.StartArchiving(t)
+	primary.Do("CREATE TABLESPACE cold LOCATION '"+location+"'", "CREATE TABLE trips (id int PRIMARY KEY, note text) TABLESPACE cold",
+		"INSERT INTO trips SELECT g, md5(g::text) FROM generate_series(1, 5000) g", syncTablespaces, "CALL datapunk.backup()")
+	before, err := os.ReadDir(location)
+	nodetest.Must(t, err)
+
+	dir := t.TempDir()
+	_, err = node.RestoreStandby(t.Context(), target, dir)
+	nodetest.Must(t, err)
+	standby := servertest.Dial(t, servertest.StartAt(t, dir))
+	standby.Await(sumOfTrips, primary.Do(sumOfTrips))
+	standby.Do(syncTablespaces)
+	if after, err := os.ReadDir(location); err != nil || len(after) != len(before) {
+		t.Errorf("the location had %v, and now has %v: %v", before, after, err)
+	}
 }

@@ -358,7 +358,7 @@ func (m *Member) DialRPC(ctx context.Context, id uint64) (net.Conn, error) {
 func (m *Member) dialAt(ctx context.Context, to consensus.Member, p link.Purpose) (*link.Conn, error) {
 	select {
 	case <-m.ready:
-		if p == link.Log {
+		if p == link.Log || p == link.Group {
 			if err := m.checkVersion(ctx, to); err != nil {
 				return nil, err
 			}

@@ -118,11 +118,13 @@ func (m *Member) tooOld(v clusterversion.Version) string {
 	return ""
 }
 
-// checkVersion precedes each link for the log, so a member whose binary is too old gets neither entries nor votes.
+// checkVersion precedes each link for a Raft log, so a member whose binary is too old gets neither entries nor votes.
 func (m *Member) checkVersion(ctx context.Context, to consensus.Member) error {
 	c, err := m.dialAt(ctx, to, link.AtLeast(m.minimumVersion()))
 	if err == nil {
 		return c.Close()
+	} else if !m.gossips.Load() { // Raft dials before gossip has started
+		return err
 	}
 	if facts, alive := m.gossip.Of(uint64(to.ID)); alive {
 		if why := m.tooOld(clusterversion.Version(facts.Level)); why != "" {

@@ -63,6 +63,7 @@ type Mover struct {
 	EachReplica func(ctx context.Context, fn func(context.Context, kv.GroupID, *txn.DB))
 	Setting     func(name string) string
 	Follows     func() bool
+	IsStandby   func() bool
 	// Peers returns the cache that the node shares with the others.
 	Peers func() *peercache.Cold
 	Logf  func(format string, args ...any)
@@ -192,6 +193,9 @@ func (t tieredStore) placement() store.Placement {
 	p := store.Placement{Storages: map[kv.StorageID]tier.Target{}, Retention: time.Duration(t.setting(tablespaceRetention)) * time.Second}
 	for _, target := range t.targets() {
 		p.Locations = append(p.Locations, target.Location)
+	}
+	if t.IsStandby() && !t.Tiers().InUse() { // the locations are the primary's, which a standby has to outlive
+		return p
 	}
 	used := t.group == kv.MetaGroup || t.Tiers().InUse()
 	for r, target := range t.relations {
