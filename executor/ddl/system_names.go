@@ -18,8 +18,8 @@ import (
 // Built-in objects have no descriptors, so they cannot be replaced.
 func (x editor) checkSystemName(l desc.Lookup) error {
 	if l.Class == desc.ClassRelation {
-		if x.Extension != 0 && x.Writer.Snapshot().RelationNamed(l.Namespace, l.Name) == nil {
-			// An extension's script may put relations in pg_catalog, as PostgreSQL's extensions do by SET SCHEMA.
+		if r := x.Writer.Snapshot().RelationNamed(l.Namespace, l.Name); x.Extension != 0 && (r == nil || r.OID >= desc.FirstUser) {
+			// An extension's script may put relations in pg_catalog, as PostgreSQL's extensions do by SET SCHEMA, and replace its views there.
 			return nil
 		}
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to create \"pg_catalog.%s\"", l.Name).
