@@ -46,9 +46,18 @@ type Extension struct {
 	// Files are its control file and its scripts.
 	Files embed.FS
 	// Migrations change what its scripts have stored, without a new version number. The server runs each one once, as part of the
-	// extension: on installation, and in existing databases when all nodes are upgraded. The list may only grow, and the rows of older
-	// dumps must still fit the tables.
+	// extension, when all nodes know it. The list may only grow, and the rows of older dumps must still fit the tables.
+	//
+	// A migration need not repeat routines and views. If it has the line "-- APPLY DEFINITIONS", the server runs the part of the script
+	// between the lines "-- BEGIN DEFINITIONS" and "-- END DEFINITIONS" there, with OR REPLACE. Of several pending migrations it runs
+	// all the parts before that line, then the definitions once, then the parts after it.
 	Migrations []string
+	// ScriptIsCurrent says that the script includes the effect of all Migrations, so that an installation runs none of them. One
+	// during a rolling upgrade still gets the new migrations afterwards, which must therefore be idempotent.
+	ScriptIsCurrent bool
+	// RequiredMigrations is the number of Migrations that its code relies on, at most those of the previous release. In a database
+	// with fewer, Installed and Session.Install fail, and its jobs do not run.
+	RequiredMigrations int
 	// Repairs are the statements of its migrations that correct users' objects. A reset to a commit from before a migration restores
 	// those objects, and so repeats these.
 	Repairs []string

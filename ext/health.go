@@ -38,8 +38,11 @@ func healthRows(s Session, extension, sql string) ([]Row, error) {
 	if !strings.Contains(sql, "$1") {
 		return SystemIfInstalled(s, extension, sql)
 	}
+	if installed, err := Installed(s, extension); !installed {
+		return nil, err
+	}
 	c, err := s.Catalog()
-	if err != nil || c.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
+	if err != nil {
 		return nil, err
 	}
 	if db, exists := c.Get(desc.ClassDatabase, c.Database()).(*desc.Database); !exists || db.Root != 0 {

@@ -81,10 +81,23 @@ func RelationName(s catalog.Snapshot, r *desc.Relation) safesql.SQL {
 	return safesql.Qualified(s.Schema(r.Schema).Name, r.Name)
 }
 
-// Installed reports whether the session's database has an extension.
+// Installed reports whether the session's database has an extension. It fails like CheckMigrated.
 func Installed(s Session, extension string) (bool, error) {
 	snapshot, err := s.Catalog()
+	if err == nil {
+		err = CheckMigrated(snapshot, extension)
+	}
 	return err == nil && snapshot.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) != nil, err
+}
+
+// CheckMigrated returns an error if a database has an extension without its Extension.RequiredMigrations.
+func CheckMigrated(c catalog.Snapshot, extension string) error {
+	installed, _ := c.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}).(*desc.Extension)
+	if e := Find(extension); e == nil || installed == nil || installed.Migrations >= e.RequiredMigrations {
+		return nil
+	}
+	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "extension \"%s\" has not been migrated to this release yet", extension).
+		WithHint("The primary migrates it in the background. If this error persists, see the check \"upgrade\" in datapunk.health.")
 }
 
 // Installation returns a text that identifies an extension in this very database. It differs in a restored dump and in a copy made by

@@ -24,7 +24,9 @@ func TestScriptsAreFrozen(t *testing.T) {
 	sums := scriptSums(t)
 	for line := range strings.Lines(string(frozen)) {
 		sum, name, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if sums[name] != sum {
+		if _, exists := sums[name]; !exists && strings.Contains(name, " after migration ") {
+			continue // superseded
+		} else if sums[name] != sum {
 			t.Errorf("%s has changed or is gone: restore it, and add to Extension.Migrations", name)
 		}
 		delete(sums, name)
@@ -44,7 +46,11 @@ func scriptSums(t *testing.T) map[string]string {
 	for _, e := range ext.All() {
 		names, _ := fs.Glob(e.Files, e.Name+"--*.sql")
 		for _, name := range names {
-			if text, err := e.Files.ReadFile(name); err != nil {
+			text, err := e.Files.ReadFile(name)
+			if e.ScriptIsCurrent { // it changes only together with a new migration
+				name = fmt.Sprint(name, " after migration ", len(e.Migrations))
+			}
+			if err != nil {
 				t.Fatal(err)
 			} else if e.Expand != nil {
 				add(name, e.Expand(string(text)))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"datapunk/catalog/desc"
+	"datapunk/ext"
 	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 	"datapunk/server/extension/extscript"
@@ -43,6 +44,26 @@ func (s *service) migrateExtensions(ctx context.Context) {
 	s.migrations.Store(&failed)
 }
 
+// startupMigrationTimeout limits how long migrations delay the start. Those that remain run in the background.
+const startupMigrationTimeout = 30 * time.Second
+
+// runRequiredMigrations migrates the extensions before clients connect, if one of them would refuse to work until then.
+func (s *service) runRequiredMigrations(ctx context.Context) {
+	shared, err := s.engine.Catalog.Latest(0)
+	if err != nil {
+		return
+	}
+	for d := range shared.All(desc.ClassDatabase) {
+		c, err := s.engine.Catalog.Latest(d.ID().OID)
+		if err == nil && slices.ContainsFunc(ext.All(), func(e *ext.Extension) bool { return e.RequiredMigrations > 0 && ext.CheckMigrated(c, e.Name) != nil }) {
+			ctx, cancel := context.WithTimeout(ctx, startupMigrationTimeout)
+			s.migrateExtensions(ctx)
+			cancel()
+			return
+		}
+	}
+}
+
 func (s *service) migrateDatabase(ctx context.Context, d *desc.Database) (failed []failedMigration) {
 	c, err := s.engine.Catalog.Latest(d.OID)
 	if err != nil {
@@ -76,6 +97,7 @@ func (s *service) tryMigration(ctx context.Context, e *desc.Extension, f *failed
 	start := s.clock.Now()
 	revoked, err := s.engine.RepairExtension(ctx, f.database, e)
 	if err == nil {
+		s.engine.Host.Jobs().Reload()
 		if revoked != nil {
 			s.journal.Printf("revoked default privileges on internal objects of extension %s in database %s: %s", e.Name, f.database, strings.Join(revoked, ", "))
 		}

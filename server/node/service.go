@@ -175,6 +175,7 @@ func (s *service) open(follows bool) (err error) {
 	if err := e.DropOrphans(ctx); err != nil {
 		return err
 	}
+	s.runRequiredMigrations(ctx)
 	return s.setPassword(ctx, true)
 }
 

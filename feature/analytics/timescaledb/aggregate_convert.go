@@ -147,8 +147,6 @@ func (a *aggregate) convert(s ext.Session, c catalog.Snapshot) error {
 	case a.hidden && retained:
 		return pgerr.Unsupported("converting \"%s\" to a continuous aggregate", view.Name).
 			WithDetail("It has rows of dropped chunks, and its query does not select their buckets.")
-	case a.hidden && migrations(c) < oneKindMigration:
-		return pgerr.Unsupported("a continuous aggregate that does not select its bucket before all nodes are upgraded")
 	}
 	current := view.Maintenance() != desc.Manual && (retained || !view.View.Empty)
 	if current {
@@ -191,9 +189,7 @@ func (a *aggregate) convertedOptions(s ext.Session, retained bool) (options []st
 	if a.view.Maintenance() == desc.Immediate {
 		options = append(options, onOff(desc.RealTimeParameter, true))
 	}
-	if migrations(c) >= oneKindMigration {
-		options = append(options, onOff(desc.FollowParameter, true))
-	}
+	options = append(options, onOff(desc.FollowParameter, true))
 	if a.view.BucketColumn() > 0 || a.hidden || !a.view.KeepsDropped() {
 		return options, nil
 	}

@@ -31,21 +31,17 @@ const needsTrigger = "Grant its owner TRIGGER on that table, and refresh it with
 // createAggregate turns a new, unpopulated materialized view into a continuous aggregate, and returns the number of its rows.
 func createAggregate(s ext.Session, c catalog.Snapshot, view *desc.Relation, o aggregateOptions) (rows int64, _ error) {
 	a, err := aggregateOf(s, c, view)
-	current := migrations(c) >= oneKindMigration
 	switch {
 	case err != nil && !pgerr.Is(err, pgerr.FeatureNotSupported):
 		return 0, err
-	case err != nil || migrations(c) == 0 || !current && a.hidden:
+	case err != nil:
 		return createIncremental(s, c, view, o, err)
 	}
 	if err := privilege.Relation(a.source).Allows(c, view.Owner, desc.Trigger); err != nil {
 		return 0, err
 	}
-	options := []string{onOff(desc.KeepDroppedParameter, true), fmt.Sprint(desc.BucketColumnParameter, "=", a.bucket)}
-	if current {
-		options = append(options, onOff(desc.FollowParameter, o.withData))
-	}
-	if zone := s.Setting("TimeZone"); zone != "UTC" && current {
+	options := []string{onOff(desc.KeepDroppedParameter, true), fmt.Sprint(desc.BucketColumnParameter, "=", a.bucket), onOff(desc.FollowParameter, o.withData)}
+	if zone := s.Setting("TimeZone"); zone != "UTC" {
 		options = append(options, desc.TimeZoneParameter+"="+zone)
 	}
 	if o.realTime {

@@ -32,7 +32,7 @@ func followAggregates(s ext.Session, c *ext.DDLCommand) (err error) {
 		case before == nil:
 		case before.Windowed():
 			s.OnCommit(s.Host().Jobs().Reload)
-			if before.View.Empty && c.After.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) != nil && checkMigrated(c.After, "") == nil {
+			if before.View.Empty && c.After.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) != nil {
 				_, err = s.System("DELETE FROM _timescaledb_config.restored_buckets WHERE view = $1", ext.QualifiedName(c.Before, before))
 			}
 		case before.Bound != nil && (after == nil || after.Bound == nil):

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
@@ -25,11 +24,11 @@ func manage(s ext.Session, oid types.OID) error {
 	if err := makeWindowed(s, oid); err != nil {
 		return err
 	}
-	view, c, err := aggregateByOID(s, oid)
+	view, _, err := aggregateByOID(s, oid)
 	if err != nil {
 		return err
 	}
-	if followParameter(view) == "off" || migrations(c) < oneKindMigration {
+	if followParameter(view) == "off" {
 		return nil
 	} else if err := withRefresher(s, oid, (*refresher).follow); err != nil {
 		return err
@@ -47,9 +46,9 @@ func followParameter(view *desc.Relation) string {
 
 // needsFollowParameter reports whether an aggregate has neither "on" nor "off", as those of releases before 0.6 and
 // their dumps may. A restore populates a view after it has loaded the policies.
-func needsFollowParameter(c catalog.Snapshot, view *desc.Relation) bool {
+func needsFollowParameter(view *desc.Relation) bool {
 	value := followParameter(view)
-	return value != "on" && value != "off" && !view.View.Empty && migrations(c) >= oneKindMigration
+	return value != "on" && value != "off" && !view.View.Empty
 }
 
 // setFollowParameter turns "always" into "on", and no value into "off" if the aggregate has a policy, or else "on".
@@ -58,7 +57,7 @@ func setFollowParameter(s ext.Session, oid types.OID) error {
 		return err
 	}
 	view, c, err := aggregateByOID(s, oid)
-	if err != nil || !needsFollowParameter(c, view) {
+	if err != nil || !needsFollowParameter(view) {
 		return err
 	}
 	scheduled, err := hasRefreshPolicy(s, view)

@@ -25,11 +25,10 @@ func maintainable(s ext.Session, oid types.OID) (*desc.Relation, catalog.Snapsho
 	return view, c, privilege.MayMaintain(c, s.User().OID, view)
 }
 
-// refuseWindow refuses a window for an incremental view, which would follow the changes outside it. One that can be converted after
-// the upgrade of all nodes is spared until then.
+// refuseWindow refuses a window for an incremental view, which would follow the changes outside it.
 func refuseWindow(s ext.Session, c catalog.Snapshot, view *desc.Relation) error {
 	_, err := aggregateOf(s, c, view)
-	if err == nil && migrations(c) >= oneKindMigration {
+	if err == nil {
 		err = pgerr.Unsupported("refreshing \"%s\" bucket by bucket", view.Name).WithDetail("It is an incremental view of an earlier release.")
 	}
 	if !pgerr.Is(err, pgerr.FeatureNotSupported) {
@@ -44,7 +43,7 @@ func hasBuckets(s ext.Session, c catalog.Snapshot, view *desc.Relation) bool {
 		return true
 	}
 	a, err := aggregateOf(s, c, view)
-	return err == nil && isAggregate(view) && migrations(c) >= oneKindMigration && a.convertsWhole(s, c)
+	return err == nil && isAggregate(view) && a.convertsWhole(s, c)
 }
 
 // refreshAggregate is refresh_continuous_aggregate(view, start, end, force, options).
@@ -66,10 +65,10 @@ func refreshAggregate(call *function.Call, args []*vector.Vector, i int, _ *vect
 	}
 	o.force, o.verbose = rest.Bool(0), true
 	bounded := !args[1].Null(i) || !args[2].Null(i)
-	converts := func() bool {
-		return migrations(c) > 0 && (awaitsConversion(s, c, view) || bounded && hasBuckets(s, c, view))
+	if err := ext.CheckMigrated(c, extension); err != nil {
+		return err
 	}
-	if !view.Windowed() && !converts() { // applying all changes covers any window
+	if !view.Windowed() && !awaitsConversion(s, c, view) && !(bounded && hasBuckets(s, c, view)) { // applying all changes covers any window
 		if !args[1].Null(i) {
 			if err := refuseWindow(s, c, view); err != nil {
 				return err

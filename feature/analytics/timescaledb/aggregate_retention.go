@@ -51,7 +51,7 @@ func dropBuckets(s ext.Session, c catalog.Snapshot, x selection) ([]ext.Row, err
 		return nil, err
 	} else if _, _, err := maintainable(s, view.OID); err != nil {
 		return nil, err
-	} else if err := checkMigrated(c, "retention for a continuous aggregate"); err != nil {
+	} else if err := ext.CheckMigrated(c, extension); err != nil {
 		return nil, err
 	}
 	if err := makeWindowed(s, view.OID); err != nil {

@@ -56,7 +56,7 @@ func convertAndPoll(ctx context.Context, h ext.Host, login ext.Login, view types
 	c, err := h.Catalog(login.Database)
 	if err != nil || catalog.InvalidationLog(c, view) != nil {
 		return poll(ctx, h, login, view)
-	} else if r := c.Relation(view); r == nil || r.View.Empty || migrations(c) < oneKindMigration { // a restore populates it last
+	} else if r := c.Relation(view); r == nil || r.View.Empty { // a restore populates it last
 		return time.Second, nil
 	}
 	return runLocking(ctx, h, login, view, func(s ext.Session, view types.OID) error {
@@ -93,7 +93,7 @@ func poll(ctx context.Context, h ext.Host, login ext.Login, view types.OID) (res
 		} else if !c.Relation(view).FollowsCommits() {
 			rest = managedInterval
 		}
-		outdated = needsFollowParameter(c, c.Relation(view))
+		outdated = needsFollowParameter(c.Relation(view))
 		state, queue, err := logOf(s, c, c.Relation(view)).Read()
 		watching = state.Watch != invalidation.Watch{}
 		idle = state.Due == nil && queue.Ranges == nil && queue.Deleted == nil && !watching

@@ -82,7 +82,7 @@ func chunkNames(c catalog.Snapshot, parts []*desc.Relation) (names []ext.Row) {
 // createdWithin returns the test for created_before and created_after, either of which may be null. With a hash dimension,
 // all chunks of a time range must pass it.
 func createdWithin(s ext.Session, c catalog.Snapshot, bounds []*vector.Vector) (func(catalog.Snapshot, *desc.Relation) bool, error) {
-	if err := checkMigration(c, chunksMigrationNumber, "selecting chunks by their creation time"); err != nil {
+	if err := ext.CheckMigrated(c, extension); err != nil {
 		return nil, err
 	}
 	times := []int64{math.MaxInt64, math.MinInt64}

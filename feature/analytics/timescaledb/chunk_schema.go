@@ -21,9 +21,6 @@ import (
 
 const chunkSchemaName = "_timescaledb_internal"
 
-// chunksMigrationNumber brings that schema, creation times and default policies.
-const chunksMigrationNumber = 3
-
 // chunkSchema returns the extension's schema for chunks, or nil. A user may have had that name first.
 func chunkSchema(c catalog.Snapshot) *desc.Schema {
 	schema, ok := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: chunkSchemaName}).(*desc.Schema)
@@ -97,7 +94,7 @@ func followChunks(s ext.Session, c *ext.DDLCommand) error {
 		for _, chunk := range ddl.InLockOrder(c.After, chunks) {
 			if table == nil {
 				err = x.CopyGrants(was, chunk.OID, true)
-			} else if err = x.CopyGrants(table, chunk.OID, false); err == nil && table != after && migrations(c.After) >= chunksMigrationNumber &&
+			} else if err = x.CopyGrants(table, chunk.OID, false); err == nil && table != after &&
 				partition.Parameter(chunk.Options, partition.CreatedParameter) == "" && chunk.Kind == desc.Table {
 				err = x.UpdateParameter(chunk.OID, partition.CreatedParameter, func(string) string { return strconv.FormatInt(s.Host().Now().UnixMicro(), 10) })
 			}

@@ -211,7 +211,7 @@ func setChunkInterval(s ext.Session, regclass, width string) error {
 // addDefaultPolicy gives a table that is declared as a columnstore the policy that compresses its chunks after one chunk interval.
 func addDefaultPolicy(s ext.Session, regclass string) error {
 	r, c, err := hypertable(s, regclass)
-	if err != nil || migrations(c) < chunksMigrationNumber || r.Persistence == desc.Temp || partition.Parameter(r.Options, partition.CompressibleParameter) == "off" {
+	if err != nil || r.Persistence == desc.Temp || partition.Parameter(r.Options, partition.CompressibleParameter) == "off" {
 		return err
 	}
 	if owner := c.Role(r.Owner); !owner.Login {

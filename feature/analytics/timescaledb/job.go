@@ -85,13 +85,12 @@ func newJobSlots(ext.Host) (any, error) { return make(jobSlots, maxScheduledJobs
 
 func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job, err error) {
 	err = ext.WithSession(ctx, h, ext.Login{Database: database, Application: "timescaledb launcher"}, func(s ext.Session) error {
-		// The JSON form has the columns of the third migration only once that has run.
 		rows, err := s.System(`SELECT id, application_name, rolname, CASE WHEN isfinite(initial_start) THEN initial_start ELSE now() END,
 				(extract(year FROM schedule_interval) * 12 + extract(month FROM schedule_interval))::int, schedule_interval, max_runtime, max_retries,
-				scheduled AND isfinite(initial_start) AND isfinite(moved_to) IS NOT false, _timescaledb_functions.job_command(j), proc_schema <> '_timescaledb_functions',
-				added->>'timezone', coalesce(added->>'fixed_schedule' = 'false', false), coalesce((added->>'retry_period')::interval, '0'), proc_name = 'policy_retention',
-				CASE WHEN isfinite(moved_to) THEN moved_to END
-			FROM _timescaledb_config.bgw_job j JOIN pg_roles r ON r.oid = owner, to_jsonb(j) added, CAST(added->>'next_run' AS timestamptz) moved_to`)
+				scheduled AND isfinite(initial_start) AND isfinite(next_run) IS NOT false, _timescaledb_functions.job_command(j), proc_schema <> '_timescaledb_functions',
+				timezone, NOT fixed_schedule, coalesce(retry_period, '0'), proc_name = 'policy_retention',
+				CASE WHEN isfinite(next_run) THEN next_run END
+			FROM _timescaledb_config.bgw_job j JOIN pg_roles r ON r.oid = owner`)
 		for _, r := range rows {
 			first, _ := r[15].(time.Time)
 			job := ext.Job{ID: r.Int(0), Name: r.Text(1), Owner: r.Text(2), Overlap: ext.OverlapSkip, Retries: int(r.Int(7)), MaxRunning: maxJobs,
@@ -207,7 +206,7 @@ func checkSetRole(s ext.Session, owner types.OID) error {
 	return pgerr.New(pgerr.InsufficientPrivilege, "must be able to SET ROLE to the owner of the job")
 }
 
-// jobStatus is jobRuns without the columns that the third migration has added.
+// jobStatus is jobRuns without its last columns.
 func jobStatus(s ext.Session, _ ext.Row) ([]ext.Row, error) {
 	rows, err := jobRuns(s, nil)
 	for i := range rows {
@@ -268,9 +267,9 @@ func afterDDL(s ext.Session, c *ext.DDLCommand) (err error) {
 		case id.Class != desc.ClassRelation || before == nil || before.Partition == nil && before.Kind != desc.MatView:
 		case after == nil:
 			_, err = s.System("DELETE FROM _timescaledb_config.bgw_job WHERE relation::oid = $1::oid", id.OID)
-		case partition.Parameter(after.Options, partition.CompressibleParameter) == "off" && migrations(c.After) >= chunksMigrationNumber &&
+		case partition.Parameter(after.Options, partition.CompressibleParameter) == "off" &&
 			partition.Parameter(before.Options, partition.CompressibleParameter) != "off":
-			if _, err = s.System("DELETE FROM _timescaledb_config.bgw_job WHERE relation::oid = $1::oid AND is_default", id.OID); err == nil {
+			if _, err = ext.SystemIfInstalled(s, extension, "DELETE FROM _timescaledb_config.bgw_job WHERE relation::oid = $1::oid AND is_default", id.OID); err == nil {
 				err = followOwner(s, c.After, before, after)
 			}
 		default:

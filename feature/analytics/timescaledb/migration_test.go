@@ -1,49 +1,95 @@
 package timescaledb
 
 import (
+	"os"
+	"strings"
 	"testing"
+	"time"
 
 	"datapunk/ext"
 	"datapunk/internal/simulation"
 	"datapunk/internal/testsize"
+	"datapunk/server/nodetest"
 )
 
-// Until its migration has run, the extension makes what earlier releases made.
+// oldSales is sales without the default policy, which release 0.3 lacks.
+var oldSales = strings.Replace(sales, " WITH (tsdb.hypertable, tsdb.chunk_interval = '1 day')", "; SELECT create_hypertable('sale', by_range('ts', interval '1 day'))", 1)
+
+// startOld starts a node whose extension is that of release 0.3. upgrade restarts it with the current one.
+func startOld(t *testing.T) (n *nodetest.Node, c *nodetest.Conn, upgrade func()) {
+	script, err := os.ReadFile("testdata/release-0.3.sql")
+	nodetest.Must(t, err)
+	e := ext.Find(extension)
+	current := *e
+	reset := func() {
+		e.Migrations, e.RequiredMigrations, e.Expand = current.Migrations, current.RequiredMigrations, current.Expand
+	}
+	t.Cleanup(reset)
+	e.Migrations, e.RequiredMigrations, e.Expand = nil, 0, func(string) string { return withOverloads(string(script)) }
+	n, c = start(t)
+	return n, c, func() { n.RestartAfter(reset) }
+}
+
 func TestMigration(t *testing.T) {
 	testsize.Slow(t)
-	e := ext.Find(extension)
-	migrations := e.Migrations
-	e.Migrations = nil
-	t.Cleanup(func() { e.Migrations = migrations })
-	n, c := start(t)
-	c.Run(sales + daily + " WITH NO DATA; SELECT drop_chunks('sale', date '2024-01-02'), compress_chunk('sale_p20240102');" + idlePolicy)
+	n, c, upgrade := startOld(t)
+	c.Run(oldSales)
 	job := c.Run("SELECT add_compression_policy('sale', interval '1 day', initial_start => now() + '1 day')")
-	c.Fails("ALTER TABLE sale SET (timescaledb.segmentby = 'amount')", "0A000")
 	c.Run(`CREATE FUNCTION squeeze(c regclass) RETURNS regclass RETURN compress_chunk(c);
 		CREATE VIEW retain AS SELECT add_retention_policy('sale', interval '100 years');
 		REVOKE EXECUTE ON FUNCTION compress_chunk FROM PUBLIC; GRANT EXECUTE ON FUNCTION compress_chunk TO alice;
 		REVOKE EXECUTE ON FUNCTION add_retention_policy FROM PUBLIC; GRANT EXECUTE ON FUNCTION add_retention_policy TO alice`)
-	c.Run("ALTER SYSTEM SET timezone = 'Asia/Tokyo'") // the migration checks the aggregate in UTC, and has no client to tell
-	n.RestartAfter(func() { e.Migrations = migrations })
+	upgrade()
 
 	c = n.As("postgres")
-	c.Await("SELECT to_regproc('set_integer_now_func') IS NOT NULL", "t")
-	c.Want("SELECT count(*) FROM show_chunks('sale', created_before => interval '1 hour')", "0")
-	c.Run("INSERT INTO sale VALUES ('2024-01-01', 10)")
-	c.Await(sums, "11 2 4 8")
-	c.Want("SELECT count(*) FROM timescaledb_information.chunks WHERE is_compressed", "1")
 	c.Want("CALL run_job("+job+"); SELECT sum(compressed_rows) FROM show_chunks('sale') c, datapunk.compression(c)", "4")
-	c.Run("CREATE MATERIALIZED VIEW later WITH (tsdb.continuous)" + dailyQuery + " WITH NO DATA")
-	c.Want("SELECT view, mode FROM datapunk.incremental_views ORDER BY view::text", "daily|deferred", "later|windowed")
 	const mayCompress = "SELECT has_function_privilege(r, 'compress_chunk'::regproc::oid, 'EXECUTE') FROM unnest('{alice,bob}'::name[]) r"
 	c.Want(mayCompress, "t", "f")
 	c.Want(`SELECT r, count(*) FROM unnest('{alice,bob}'::name[]) r, pg_proc
 		WHERE proname = 'add_retention_policy' AND pronamespace = 'public'::regnamespace AND has_function_privilege(r, oid, 'EXECUTE') GROUP BY r`, "alice|5")
+	c.Want("SELECT proname FROM pg_proc WHERE pronamespace = '_timescaledb_functions'::regnamespace AND proname = ANY ('{"+
+		strings.Join(obsoleteRoutines, ",")+"}') ORDER BY 1", "add_retention_policy", "compress_chunk")
 	c.Run("INSERT INTO sale VALUES ('2024-02-01', 1); TABLE retain; SELECT squeeze('sale_p20240201')")
 	c.Want("SELECT compressed_rows FROM datapunk.compression('sale_p20240201')", "1")
 	t.Run("restored", func(t *testing.T) {
 		restore(t, n, "postgres").Want("SELECT squeeze('sale_p20240201')", "sale_p20240201")
 	})
+}
+
+// While its migration fails, the extension refuses its routines and jobs. Writes and queries go on.
+func TestFailingMigration(t *testing.T) {
+	testsize.Slow(t)
+	simulation.Run(t, func(t *testing.T) {
+		n, c, upgrade := startOld(t)
+		c.Run(oldSales + "CREATE FUNCTION to_uuidv7(ts timestamptz) RETURNS uuid RETURN NULL::uuid; CREATE TABLE plain (time timestamptz NOT NULL)")
+		job := c.Run("SELECT add_retention_policy('sale', interval '1 day', initial_start => now() + '1 minute')")
+		upgrade()
+
+		c = n.As("postgres")
+		c.Want("SELECT detail FROM datapunk.health WHERE name = 'upgrade'", "extension timescaledb in database postgres cannot be migrated: SQLSTATE 55000")
+		for _, sql := range []string{"SELECT create_hypertable('plain', 'time')", "CALL run_job(" + job + ")", "ALTER TABLE sale SET (timescaledb.compress)",
+			"CREATE MATERIALIZED VIEW later WITH (tsdb.continuous)" + dailyQuery + " WITH NO DATA"} {
+			c.Fails(sql, "has not been migrated")
+		}
+		c.Run("INSERT INTO sale VALUES ('2024-02-01', 1)")
+		time.Sleep(3 * time.Minute)
+		c.Want("SELECT count(DISTINCT time_bucket('1 day', ts)) FROM sale", "5")
+
+		c.Run("DROP FUNCTION to_uuidv7")
+		time.Sleep(3 * time.Minute)
+		c.Await("SELECT count(*) FROM sale", "0")
+		c.Run("SELECT create_hypertable('plain', 'time')")
+	})
+}
+
+// The dump of release 0.5 has the privileges of routines that no longer exist.
+func TestRestoreGrantOnObsoleteRoutine(t *testing.T) {
+	testsize.Slow(t)
+	_, c := start(t)
+	const revoke = "REVOKE ALL ON FUNCTION _timescaledb_functions.compress_chunk(uncompressed_chunk regclass, if_not_compressed boolean) FROM PUBLIC"
+	c.Fails(revoke, "42883")
+	c.Run("SET check_function_bodies = off")
+	c.Run(revoke)
 }
 
 // Releases before 0.6 and their dumps have the value "always", or none.

@@ -133,10 +133,6 @@ func (p *parameters) compression(s ext.Session, byDefault bool) func(regclass st
 		r, c, err := timeSeries(s, regclass)
 		if err != nil {
 			return err
-		} else if err := checkMigrated(c, "setting up compression"); err != nil && given {
-			return err
-		} else if err != nil {
-			return nil
 		}
 		if isAggregate(r) && o.enabled {
 			if err := makeWindowed(s, r.OID); err != nil {
@@ -159,7 +155,9 @@ func (p *parameters) finish() error {
 
 // runWithParameters runs a statement without the parameters in TimescaleDB's namespaces, and applies those.
 func runWithParameters(s ext.Session, n *pg.Node, next func(*pg.Node) (string, error)) (string, error) {
-	if installed, _ := ext.Installed(s, extension); !installed {
+	if installed, err := ext.Installed(s, extension); pgerr.Is(err, pgerr.ObjectNotInPrerequisiteState) {
+		return "", err
+	} else if !installed {
 		return next(n)
 	}
 	n = proto.Clone(n).(*pg.Node)
@@ -278,7 +276,7 @@ func (p *parameters) alter(s ext.Session, n *pg.AlterTableStmt) func() error {
 			return invalid("relation \"%s\" is not a continuous aggregate", r.Name)
 		}
 		if err == nil && adopts {
-			if err = cmp.Or(checkMigrated(c, "timescaledb.continuous in ALTER"), makeWindowed(s, r.OID)); err == nil {
+			if err = makeWindowed(s, r.OID); err == nil {
 				r, c, err = timeSeries(s, name)
 			}
 		}

@@ -9,6 +9,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/types/datetime"
@@ -112,7 +113,7 @@ func checkSetting(s ext.Session, name, value string) error {
 	c, err := s.Catalog()
 	if err != nil {
 		return err
-	} else if migrations(c) > 0 && s.Setting("check_function_bodies") != "off" {
+	} else if c.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) != nil && s.Setting("check_function_bodies") != "off" {
 		return refusal
 	}
 	warn(s, refusal)

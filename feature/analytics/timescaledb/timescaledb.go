@@ -7,9 +7,8 @@ package timescaledb
 import (
 	"embed"
 	"fmt"
+	"strings"
 
-	"datapunk/catalog"
-	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
@@ -29,22 +28,16 @@ var firstMigration string
 //go:embed migration/2.sql
 var secondMigration string
 
-// The third migration has a file for each subject.
-var (
-	//go:embed migration/3_aggregates.sql
-	aggregatesMigration string
-	//go:embed migration/3_chunks.sql
-	chunksMigration string
-	//go:embed migration/3_compression.sql
-	compressionMigration string
-	//go:embed migration/3_api.sql
-	apiMigration string
-	//go:embed migration/3_import.sql
-	importMigration string
-)
+//go:embed migration/3.sql
+var thirdMigration string
 
 //go:embed migration/4.sql
 var fourthMigration string
+
+// obsoleteRoutines are the names in internalSchema that fourthMigration drops.
+var obsoleteRoutines = []string{"add_columnstore_policy", "add_compression_policy", "add_continuous_aggregate_policy", "add_dimension",
+	"add_retention_policy", "alter_job", "compress_chunk", "compress_old_chunks", "convert_to_columnstore", "has_new_defaults",
+	"refresh_continuous_aggregate", "refresh_in_one_batch", "remove_continuous_aggregate_policy"}
 
 // Applications such as Zabbix read it to learn whether compression is available.
 var license = ext.Setting{Name: "timescaledb.license", Kind: "string", Default: "timescale", Context: "internal",
@@ -53,8 +46,9 @@ var license = ext.Setting{Name: "timescaledb.license", Kind: "string", Default: 
 func init() {
 	bind.RegisterGroupRewrite(gapfillSymbol, rewriteGapfill)
 	ext.Register(ext.Extension{Name: extension, Files: files, Kinds: objectKinds, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
-		Migrations: []string{firstMigration, secondMigration, chunksMigration + compressionMigration + apiMigration + aggregatesMigration + importMigration, fourthMigration},
-		Settings:   []ext.Setting{license, maxRestoreSize, restoring, followDeletions, defaultInterval}, CheckSetting: checkSetting, Health: health, Start: newJobSlots, Utility: utilityHook})
+		Migrations:      []string{firstMigration, secondMigration, thirdMigration, strings.Replace(fourthMigration, "@obsolete@", strings.Join(obsoleteRoutines, ","), 1)},
+		ScriptIsCurrent: true, RequiredMigrations: 3,
+		Settings: []ext.Setting{license, maxRestoreSize, restoring, followDeletions, defaultInterval}, CheckSetting: checkSetting, Health: health, Start: newJobSlots, Utility: utilityHook})
 }
 
 func symbol(name string) *function.Impl {
@@ -79,7 +73,7 @@ func symbol(name string) *function.Impl {
 	case "ts_final":
 		impl = ext.Uncallable
 	case "ts_create_hypertable":
-		impl = ext.Function(func(s ext.Session, a ext.Row) (any, error) {
+		impl = whenMigrated(func(s ext.Session, a ext.Row) (any, error) {
 			o := hypertableOptions{column: a.Text(1), width: a.Text(2), index: a.Bool(3), ifNotExists: a.Bool(4), migrate: a.Bool(5)}
 			if len(a) > 6 {
 				o.hashColumn, o.hashCount = a.Text(6), a.Int(7)
@@ -90,7 +84,7 @@ func symbol(name string) *function.Impl {
 			return createHypertable(s, a.Text(0), o)
 		})
 	case "ts_set_chunk_interval":
-		impl = ext.Function(func(s ext.Session, a ext.Row) (any, error) { return nil, setChunkInterval(s, a.Text(0), a.Text(1)) })
+		impl = whenMigrated(func(s ext.Session, a ext.Row) (any, error) { return nil, setChunkInterval(s, a.Text(0), a.Text(1)) })
 	case "ts_chunk_ranges":
 		impl = ext.SetFunction(chunkRanges)
 	case "ts_show_chunks":
@@ -101,7 +95,7 @@ func symbol(name string) *function.Impl {
 		impl = ext.Function(dropChunk)
 	case "ts_lock_to_attach":
 		impl = ext.Function(lockToAttach)
-	case "ts_has_new_defaults": // the stored body of alter_job calls it
+	case "ts_has_new_defaults": // alter_job of release 0.5 calls it during a rolling upgrade
 		impl = ext.Function(func(ext.Session, ext.Row) (any, error) { return true, nil })
 	case "ts_check_job":
 		impl = ext.Function(checkJob)
@@ -112,15 +106,15 @@ func symbol(name string) *function.Impl {
 	case "ts_job_status":
 		impl = ext.SetFunction(jobStatus)
 	case "ts_run_job":
-		impl = ext.Function(runJobNow)
+		impl = whenMigrated(runJobNow)
 	case "ts_refresh":
 		impl = function.Row(refreshAggregate)
 	case "ts_refresh_view":
-		impl = ext.Function(refreshView)
+		impl = whenMigrated(refreshView)
 	case "ts_begin_refresh_policy":
-		impl = ext.Function(beginRefreshPolicy)
+		impl = whenMigrated(beginRefreshPolicy)
 	case "ts_run_refresh_policy":
-		impl = ext.Function(runRefreshPolicy)
+		impl = whenMigrated(runRefreshPolicy)
 	case "ts_watermark":
 		impl = function.Row(watermark)
 	case "ts_buckets_edited":
@@ -136,7 +130,7 @@ func symbol(name string) *function.Impl {
 	case "ts_cutoff":
 		impl = ext.Function(cutoffText)
 	case "ts_set_compressed":
-		impl = ext.Function(compressChunk)
+		impl = whenMigrated(compressChunk)
 	case "ts_layout_columns":
 		impl = ext.SetFunction(layoutColumns)
 	default:
@@ -159,26 +153,14 @@ func warn(s ext.Session, warning *pgerr.Error) {
 	s.Notice(warning)
 }
 
-// oneKindMigration brings the parameters of aggregates that release 0.4 does not know.
-const oneKindMigration = 3
-
-// migrations returns how many of them the extension has run.
-func migrations(c catalog.Snapshot) int {
-	if e, ok := c.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}).(*desc.Extension); ok {
-		return e.Migrations
-	}
-	return 0
-}
-
-// checkMigrated refuses a feature until the extension's migration has run, which waits for the last node of a rolling upgrade.
-func checkMigrated(c catalog.Snapshot, feature string) error { return checkMigration(c, 1, feature) }
-
-// checkMigration is checkMigrated for the migration with a number.
-func checkMigration(c catalog.Snapshot, number int, feature string) error {
-	if migrations(c) >= number {
-		return nil
-	}
-	return pgerr.Unsupported("%s before all nodes and the extension timescaledb are upgraded", feature)
+// whenMigrated is ext.Function for a routine that needs the required migrations. Queries and dumps work without them.
+func whenMigrated(fn func(ext.Session, ext.Row) (any, error)) function.Impl {
+	return ext.Function(func(s ext.Session, args ext.Row) (any, error) {
+		if _, err := ext.Installed(s, extension); err != nil {
+			return nil, err
+		}
+		return fn(s, args)
+	})
 }
 
 // run runs statements as the current role.

@@ -9,7 +9,7 @@ CREATE TABLE datapunk_functions.functions (
   deployed timestamptz NOT NULL DEFAULT now()
 );
 
-CREATE TABLE datapunk_functions.secrets (name text PRIMARY KEY, value text NOT NULL);
+CREATE TABLE datapunk_functions.secrets (name text PRIMARY KEY, value text NOT NULL, branch oid);
 
 -- Row security without policies keeps pg_read_all_data and pg_write_all_data out.
 ALTER TABLE datapunk_functions.functions ENABLE ROW LEVEL SECURITY;

@@ -33,7 +33,8 @@ const (
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: []string{branchMigration}, Start: start, Views: views, Health: health, Metrics: metrics, BuiltinFunctions: builtins,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: []string{branchMigration}, ScriptIsCurrent: true,
+		Start: start, Views: views, Health: health, Metrics: metrics, BuiltinFunctions: builtins,
 		Routes: api.Service{Name: "functions", Root: root, Serve: serve, OwnAccess: true, WriteError: writeError}.Routes(),
 		Kinds: []ext.ObjectKind{
 			{Name: "edge function", Merge: ext.MergeSkipped, NoReset: true, Drop: dropRecord,

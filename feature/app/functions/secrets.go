@@ -8,7 +8,7 @@ import (
 )
 
 // A branch begins with copies of its parent's secrets, which its functions must not get. So a secret that is set in a branch records it.
-const branchMigration = "ALTER TABLE datapunk_functions.secrets ADD branch oid"
+const branchMigration = "ALTER TABLE datapunk_functions.secrets ADD IF NOT EXISTS branch oid"
 
 // secretScope returns the OID of the session's database if it is a branch, and whether secrets can record that yet.
 func secretScope(s ext.Session) (branch types.OID, recorded bool, _ error) {

@@ -24,6 +24,8 @@ DO $$ BEGIN
 END $$;
 GRANT USAGE ON SCHEMA pgmq TO pg_monitor;
 
+-- BEGIN DEFINITIONS
+
 CREATE FUNCTION pgmq.send(queue_name text, msg jsonb) RETURNS SETOF bigint LANGUAGE c AS 'MODULE_PATHNAME';
 CREATE FUNCTION pgmq.send(queue_name text, msg jsonb, delay int) RETURNS SETOF bigint LANGUAGE c AS 'MODULE_PATHNAME';
 CREATE FUNCTION pgmq.send(queue_name text, msg jsonb, delay timestamptz) RETURNS SETOF bigint LANGUAGE c AS 'MODULE_PATHNAME';
@@ -89,3 +91,22 @@ CREATE FUNCTION pgmq.list_queues() RETURNS SETOF pgmq.queue_record LANGUAGE sql 
   AS 'SELECT queue_name, is_partitioned, is_unlogged, created_at FROM pgmq.meta ORDER BY created_at, queue_name';
 CREATE FUNCTION pgmq.metrics_all() RETURNS SETOF pgmq.metrics_result LANGUAGE sql
   AS 'SELECT m.* FROM pgmq.list_queues() q, pgmq.metrics(q.queue_name::text) m';
+
+CREATE FUNCTION pgmq.read_grouped(queue_name text, vt int, qty int)
+  RETURNS SETOF pgmq.message_record LANGUAGE c AS 'MODULE_PATHNAME', 'read_grouped';
+CREATE FUNCTION pgmq.read_grouped_rr(queue_name text, vt int, qty int)
+  RETURNS SETOF pgmq.message_record LANGUAGE c AS 'MODULE_PATHNAME', 'read_grouped_rr';
+CREATE FUNCTION pgmq.read_grouped_head(queue_name text, vt int, qty int)
+  RETURNS SETOF pgmq.message_record LANGUAGE c AS 'MODULE_PATHNAME', 'read_grouped_head';
+CREATE FUNCTION pgmq.read_grouped_with_poll(queue_name text, vt int, qty int, max_poll_seconds int DEFAULT 5, poll_interval_ms int DEFAULT 100)
+  RETURNS SETOF pgmq.message_record LANGUAGE c AS 'MODULE_PATHNAME', 'read_grouped_with_poll';
+CREATE FUNCTION pgmq.read_grouped_rr_with_poll(queue_name text, vt int, qty int, max_poll_seconds int DEFAULT 5, poll_interval_ms int DEFAULT 100)
+  RETURNS SETOF pgmq.message_record LANGUAGE c AS 'MODULE_PATHNAME', 'read_grouped_rr_with_poll';
+CREATE FUNCTION pgmq.read_grouped_head_with_poll(queue_name text, vt int, qty int, max_poll_seconds int DEFAULT 5, poll_interval_ms int DEFAULT 100)
+  RETURNS SETOF pgmq.message_record LANGUAGE c AS 'MODULE_PATHNAME', 'read_grouped_head_with_poll';
+CREATE FUNCTION pgmq.create_fifo_index(queue_name text)
+  RETURNS void LANGUAGE c AS 'MODULE_PATHNAME', 'create_fifo_index';
+CREATE FUNCTION pgmq.create_fifo_indexes_all() RETURNS void LANGUAGE sql
+  AS 'SELECT pg_catalog.count(pgmq.create_fifo_index(queue_name::pg_catalog.text)) FROM pgmq.meta';
+
+-- END DEFINITIONS

@@ -13,15 +13,14 @@ import (
 
 const extension = "pgmq"
 
-var (
-	//go:embed *.control pgmq--*.sql
-	scripts embed.FS
-	//go:embed groups.sql
-	groupsMigration string
-)
+//go:embed *.control pgmq--*.sql
+var scripts embed.FS
+
+// groupsMigration adds the functions for message groups.
+const groupsMigration = "-- APPLY DEFINITIONS\n"
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: []string{groupsMigration}, Kinds: objectKinds, Jobs: listJobs, Metrics: metrics, Functions: function.Table{
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: []string{groupsMigration}, ScriptIsCurrent: true, Kinds: objectKinds, Jobs: listJobs, Metrics: metrics, Functions: function.Table{
 		"send":           returningRows(send),
 		"send_batch":     returningRows(sendBatch),
 		"read":           returningRows(reading(claim)),

@@ -86,9 +86,6 @@ func (a *alteration) begin() error {
 
 // excludeOthers waits for the pipelines that share one of the tables, and restarts the worker if one has altered it meanwhile.
 func (a *alteration) excludeOthers() error {
-	if done, err := migrated(a.s); !done {
-		return err
-	}
 	_, err := a.s.System(`SELECT FROM datapunk_pipeline.pipelines WHERE source = $1::oid OR target = $2::oid
 		OR id IN (SELECT pipeline FROM datapunk_pipeline.tables WHERE source = $1::oid OR target = $2::oid) ORDER BY id FOR UPDATE`, a.m.source, a.m.target)
 	if err != nil {

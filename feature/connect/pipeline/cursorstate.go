@@ -19,7 +19,6 @@ const (
 )
 
 // storedWindow keeps a window in datapunk_pipeline.cursors: its bounds as chunk 0, and in the others the rows by their cursor values.
-// Before the migration it exists only in memory.
 type storedWindow struct {
 	window
 	pipeline  int64
@@ -35,10 +34,7 @@ func readWindow(s ext.Session, p *pipeline, limit int, now time.Time) (*storedWi
 	if w.Position = p.position; p.position != "" {
 		w.Floor, w.Below = p.position, -1
 	}
-	if stored, err := migratedTo(s, addCursors); !stored {
-		return w, err
-	}
-	rows, err := s.System("SELECT chunk, state FROM datapunk_pipeline.cursors WHERE pipeline = $1 ORDER BY chunk", p.id)
+	rows, err := ext.SystemIfInstalled(s, extension, "SELECT chunk, state FROM datapunk_pipeline.cursors WHERE pipeline = $1 ORDER BY chunk", p.id)
 	var bounds windowBounds
 	if err != nil || rows == nil || json.Unmarshal([]byte(rows[0].Text(1)), &bounds) != nil || bounds.Position != p.position {
 		return w, err
@@ -67,9 +63,6 @@ func (w *storedWindow) save(s ext.Session) error {
 		return nil
 	}
 	defer clear(w.changed)
-	if stored, err := migratedTo(s, addCursors); !stored {
-		return err
-	}
 	// Replay and drop lock the pipeline before its window, too.
 	_, err := s.System("SELECT FROM datapunk_pipeline.pipelines WHERE id = $1 FOR NO KEY UPDATE", w.pipeline)
 	if err == nil && w.bounds == nil {
@@ -134,9 +127,6 @@ func (w *storedWindow) put(s ext.Session, number int64, state any) error {
 
 // forgetWindow is part of replaying and dropping a pipeline.
 func forgetWindow(s ext.Session, pipeline int64) error {
-	stored, err := migratedTo(s, addCursors)
-	if stored {
-		_, err = s.System("DELETE FROM datapunk_pipeline.cursors WHERE pipeline = $1", pipeline)
-	}
+	_, err := ext.SystemIfInstalled(s, extension, "DELETE FROM datapunk_pipeline.cursors WHERE pipeline = $1", pipeline)
 	return err
 }

@@ -20,7 +20,12 @@ CREATE TABLE datapunk_pipeline.pipelines (
   last_commit timestamptz,
   failures integer NOT NULL DEFAULT 0,
   last_error text,
-  last_error_at timestamptz
+  last_error_at timestamptz,
+  -- Where records_read and records_loaded are null, each loaded row counts as a record.
+  records_read bigint,
+  records_loaded bigint,
+  records_filtered bigint NOT NULL DEFAULT 0,
+  batch_types jsonb
 );
 
 CREATE TABLE datapunk_pipeline.files (
@@ -31,8 +36,18 @@ CREATE TABLE datapunk_pipeline.files (
   line bigint NOT NULL,
   done boolean NOT NULL,
   loaded_at timestamptz NOT NULL DEFAULT now(),
-  PRIMARY KEY (pipeline, path)
+  generation bigint NOT NULL DEFAULT 0, -- several files may have had one path
+  state jsonb,
+  PRIMARY KEY (pipeline, path, generation)
 );
+
+-- The tables after a pipeline's first, and what a pipeline remembers of each table.
+CREATE TABLE datapunk_pipeline.tables (pipeline bigint, source regclass, target regclass NOT NULL, transform text, scope text, search_path text NOT NULL,
+  PRIMARY KEY (pipeline, source));
+CREATE TABLE datapunk_pipeline.table_states (pipeline bigint, source regclass, state jsonb NOT NULL, PRIMARY KEY (pipeline, source));
+
+-- The rows that a pipeline with a cursor column reads again; see storedWindow.
+CREATE TABLE datapunk_pipeline.cursors (pipeline bigint, chunk bigint, state jsonb NOT NULL, PRIMARY KEY (pipeline, chunk));
 
 CREATE TABLE datapunk_pipeline.requests (
   digest bytea PRIMARY KEY,
@@ -45,6 +60,9 @@ CREATE INDEX ON datapunk_pipeline.requests (received);
 -- Whoever writes a definition runs SQL as its owner. Row security without policies keeps pg_write_all_data out.
 ALTER TABLE datapunk_pipeline.pipelines ENABLE ROW LEVEL SECURITY;
 ALTER TABLE datapunk_pipeline.files ENABLE ROW LEVEL SECURITY;
+ALTER TABLE datapunk_pipeline.tables ENABLE ROW LEVEL SECURITY;
+ALTER TABLE datapunk_pipeline.table_states ENABLE ROW LEVEL SECURITY;
+ALTER TABLE datapunk_pipeline.cursors ENABLE ROW LEVEL SECURITY;
 ALTER TABLE datapunk_pipeline.requests ENABLE ROW LEVEL SECURITY;
 
 SELECT pg_extension_config_dump(('datapunk_pipeline.' || name)::regclass, '')

@@ -18,9 +18,6 @@ const (
 // setDiverged stores a reason, or with an empty one that the target is equal again. An earlier reason stays. Unlike the rest of the
 // state it is written by verifications too, so saveStates leaves it alone.
 func (m *member) setDiverged(s ext.Session, reason string) error {
-	if done, err := migrated(s); !done {
-		return err
-	}
 	_, err := s.System(`UPDATE datapunk_pipeline.table_states
 		SET state = CASE WHEN $3 = '' THEN state - 'diverged' ELSE state || jsonb_build_object('diverged', $3) END
 		WHERE pipeline = $1 AND source = $2::oid AND (state ? 'diverged') = ($3 = '')`, m.id, m.source, reason)
@@ -33,9 +30,6 @@ func recordVerification(s ext.Session, members []*member, equal []bool) error {
 	p := members[0]
 	login := ext.Login{Database: s.Database().Name, Application: "verification of " + p.name}
 	return ext.WithSession(s.Context(), s.Host(), login, func(s ext.Session) error {
-		if done, err := migrated(s); !done {
-			return err
-		}
 		for i, m := range members {
 			if equal[i] == (m.diverged == "") {
 				continue

@@ -14,7 +14,6 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
-	"datapunk/types/safesql"
 )
 
 const (
@@ -85,27 +84,13 @@ type registry struct {
 	replaced   []*entry          // oldest first
 	generation int64             // the last one
 	changed    map[*entry]bool
-	migrated   bool             // at the last call of save
 	width      load.Width       // of the last file without a header
 	settled    spelling.Settled // by all files
 }
 
-// filesTable returns datapunk_pipeline.files with the columns that its migration adds.
-func filesTable(s ext.Session) (safesql.SQL, error) {
-	if stored, err := migrated(s); stored || err != nil {
-		return safesql.Text("datapunk_pipeline.files"), err
-	}
-	return safesql.Text(`(SELECT pipeline, path, size, fingerprint, line, done, loaded_at, 0::bigint AS generation, NULL::jsonb AS state
-		FROM datapunk_pipeline.files)`), nil
-}
-
 func readRegistry(s ext.Session, pipeline int64) (*registry, error) {
-	table, err := filesTable(s)
-	if err != nil {
-		return nil, err
-	}
-	rows, err := s.System(safesql.Format(`SELECT path, generation, size, fingerprint, line, done, loaded_at, coalesce(state, '{}')
-		FROM %s f WHERE pipeline = $1 ORDER BY generation`, table).String(), pipeline)
+	rows, err := s.System(`SELECT path, generation, size, fingerprint, line, done, loaded_at, coalesce(state, '{}')
+		FROM datapunk_pipeline.files WHERE pipeline = $1 ORDER BY generation`, pipeline)
 	g := &registry{pipeline: pipeline, current: map[string]*entry{}, changed: map[*entry]bool{}}
 	var latest time.Time
 	for _, r := range rows {
@@ -170,9 +155,6 @@ func (g *registry) forget(e *entry) {
 
 // save writes the changed entries. loading, unless it is nil, supersedes the one at its path.
 func (g *registry) save(s ext.Session, loading *entry) (err error) {
-	if g.migrated, err = migrated(s); err != nil {
-		return err
-	}
 	list := slices.Collect(maps.Keys(g.changed))
 	if loading != nil {
 		list = append(slices.DeleteFunc(list, func(e *entry) bool { return e == g.current[loading.path] }), loading)
@@ -185,39 +167,26 @@ func (g *registry) save(s ext.Session, loading *entry) (err error) {
 	return err
 }
 
-// keyOf returns where an entry is stored. Before the migration, replaced files and the column state exist only in memory.
+// keyOf returns where an entry is stored.
 func (g *registry) keyOf(e *entry) fileKey {
-	switch {
-	case e.forgotten || e.Replaced && !g.migrated:
+	if e.forgotten {
 		return fileKey{}
-	case !g.migrated:
-		return fileKey{path: e.path}
 	}
 	return e.fileKey
 }
 
 func (g *registry) deleteRow(s ext.Session, e *entry) (err error) {
-	const byPath = "DELETE FROM datapunk_pipeline.files WHERE pipeline = $1 AND path = $2"
-	switch {
-	case e.stored.path == "":
-	case g.migrated:
-		_, err = s.System(byPath+" AND generation = $3", g.pipeline, e.stored.path, e.stored.generation)
-	default:
-		_, err = s.System(byPath, g.pipeline, e.stored.path)
+	if e.stored.path != "" {
+		_, err = s.System("DELETE FROM datapunk_pipeline.files WHERE pipeline = $1 AND path = $2 AND generation = $3", g.pipeline, e.stored.path, e.stored.generation)
 	}
 	return err
 }
 
 func (g *registry) insertRow(s ext.Session, e *entry) error {
-	const insert = "INSERT INTO datapunk_pipeline.files VALUES ($1, $2, $3, $4, $5, $6, $7"
-	args := []any{g.pipeline, e.path, e.version.Size, e.version.Sum, e.Last, e.done, e.loadedAt}
 	state, err := json.Marshal(e)
-	switch {
-	case err != nil || g.keyOf(e).path == "":
-	case g.migrated:
-		_, err = s.System(insert+", $8, $9::jsonb)", append(args, e.generation, string(state))...)
-	default:
-		_, err = s.System(insert+")", args...)
+	if err == nil && g.keyOf(e).path != "" {
+		_, err = s.System("INSERT INTO datapunk_pipeline.files VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9::jsonb)",
+			g.pipeline, e.path, e.version.Size, e.version.Sum, e.Last, e.done, e.loadedAt, e.generation, string(state))
 	}
 	return err
 }

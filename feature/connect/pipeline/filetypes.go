@@ -9,10 +9,10 @@ import (
 
 // batchTypes returns the columns that the transform has seen in earlier files.
 func (x *fileSource) batchTypes(s ext.Session) (columns []format.Column, err error) {
-	if stored, err := migrated(s); !stored || x.Transform == "" {
-		return nil, err
+	if x.Transform == "" {
+		return nil, nil
 	}
-	rows, err := s.System("SELECT t.* FROM datapunk_pipeline.pipelines, jsonb_each_text(batch_types) t WHERE id = $1", x.id)
+	rows, err := ext.SystemIfInstalled(s, extension, "SELECT t.* FROM datapunk_pipeline.pipelines, jsonb_each_text(batch_types) t WHERE id = $1", x.id)
 	for _, r := range rows {
 		if t, mod, dropped := s.Env().Names.ParseType(r.Text(1)); dropped == nil {
 			columns = append(columns, format.Column{Name: r.Text(0), Type: t, Mod: mod})
@@ -22,12 +22,12 @@ func (x *fileSource) batchTypes(s ext.Session) (columns []format.Column, err err
 }
 
 func (x *fileSource) saveBatchTypes(s ext.Session, types map[string]string) error {
-	if stored, err := migrated(s); !stored || len(types) == 0 {
-		return err
+	if len(types) == 0 {
+		return nil
 	}
 	text, err := json.Marshal(types)
 	if err == nil {
-		_, err = s.System(`UPDATE datapunk_pipeline.pipelines SET batch_types = coalesce(batch_types, '{}') || $2::jsonb
+		_, err = ext.SystemIfInstalled(s, extension, `UPDATE datapunk_pipeline.pipelines SET batch_types = coalesce(batch_types, '{}') || $2::jsonb
 			WHERE id = $1 AND (batch_types @> $2::jsonb) IS NOT TRUE`, x.id, string(text))
 	}
 	return err

@@ -5,7 +5,6 @@ import (
 	"os"
 	"testing"
 
-	"datapunk/ext"
 	_ "datapunk/ext/hstore"
 	"datapunk/feature/connect/load"
 	"datapunk/internal/simulation"
@@ -117,25 +116,6 @@ func testTransformSeesOneRecord(t *testing.T) {
 		n.Run(fmt.Sprintf("CREATE TABLE t%d (id text); SELECT datapunk.create_pipeline('p%[1]d', '%s/', 't%[1]d', '%[3]s')", i, s.dir, c[0]))
 		defer n.Await(fmt.Sprint("SELECT array_agg(id ORDER BY id) FROM t", i), c[1])
 	}
-}
-
-// During a rolling upgrade, pipelines run on the tables of the released script.
-func TestBeforeMigration(t *testing.T) {
-	e := ext.Find("datapunk_pipeline")
-	all := e.Migrations
-	defer func() { e.Migrations = all }()
-	e.Migrations = nil
-	t.Run("node", func(t *testing.T) {
-		n, s := nodetest.Start(t), spool{t, t.TempDir()}
-		s.append("log", "1,a\n")
-		n.Run("CREATE TABLE t (id int, name text); SELECT datapunk.create_pipeline('p', '" + s.dir + "/', 't', schedule => '10ms')")
-		n.Await(ids, "{1}|0")
-		s.rotate("log", "log.1")
-		s.append("log", "2,b\n")
-		n.Await(ids, "{1,2}|0")
-		n.Want(ledger, "2|2|0|0|2")
-		n.Want("SELECT done, records_read FROM datapunk.pipeline_files", "t|NULL", "t|NULL")
-	})
 }
 
 func TestMissingKeyUnderStar(t *testing.T) {

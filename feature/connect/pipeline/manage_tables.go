@@ -33,13 +33,6 @@ var tableFunctions = []ext.BuiltinFunction{apply.Function, verifyFunction, schem
 		Parameters: []ext.Parameter{nameParameter, tableParameter}},
 }
 
-func needMigration(s ext.Session) error {
-	if done, err := migrated(s); done || err != nil {
-		return err
-	}
-	return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "the tables of a pipeline can be managed once all nodes are upgraded")
-}
-
 // changeTables is change for an edit of a stream's tables.
 func changeTables(s ext.Session, args ext.Row, edit func(*pipeline, []*member) error) (any, error) {
 	return change(s, args, func(p *pipeline) error {
@@ -49,7 +42,7 @@ func changeTables(s ext.Session, args ext.Row, edit func(*pipeline, []*member) e
 		members, err := p.members(s)
 		if err != nil {
 			return err
-		} else if err := cmp.Or(needMigration(s), p.mayActAsOwner(s)); err != nil {
+		} else if err := p.mayActAsOwner(s); err != nil {
 			return err
 		}
 		return edit(p, members)
@@ -250,10 +243,7 @@ func (p *pipeline) noteAccepted(s ext.Session, members []*member) error {
 
 // forgetTables is part of dropping a pipeline.
 func (p *pipeline) forgetTables(s ext.Session) error {
-	done, err := migrated(s)
-	if done {
-		_, err = s.System(`WITH states AS (DELETE FROM datapunk_pipeline.table_states WHERE pipeline = $1)
-			DELETE FROM datapunk_pipeline.tables WHERE pipeline = $1`, p.id)
-	}
+	_, err := ext.SystemIfInstalled(s, extension, `WITH states AS (DELETE FROM datapunk_pipeline.table_states WHERE pipeline = $1)
+		DELETE FROM datapunk_pipeline.tables WHERE pipeline = $1`, p.id)
 	return err
 }

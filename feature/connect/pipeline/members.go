@@ -73,10 +73,7 @@ func (p *pipeline) member(source, target types.OID, transform, scope string) *me
 // members returns the tables of a pipeline.
 func (p *pipeline) members(s ext.Session) ([]*member, error) {
 	all := []*member{{pipeline: new(*p)}}
-	if done, err := migrated(s); !done {
-		return all, err
-	}
-	rows, err := s.System(`SELECT t.source::oid, target::oid, transform, scope, state, state->>'diverged'
+	rows, err := ext.SystemIfInstalled(s, extension, `SELECT t.source::oid, target::oid, transform, scope, state, state->>'diverged'
 		FROM (SELECT source, target, transform, scope FROM datapunk_pipeline.tables WHERE pipeline = $1 UNION ALL SELECT $2::oid::regclass, NULL, NULL, NULL) t
 		LEFT JOIN datapunk_pipeline.table_states s ON s.pipeline = $1 AND s.source = t.source ORDER BY 1`, p.id, p.source)
 	for _, r := range rows {
@@ -104,8 +101,8 @@ func (t *tableState) encode() string {
 // saveStates stores the states that have changed. It locks the pipeline first, as the functions that alter it do.
 func (p *pipeline) saveStates(s ext.Session, members []*member) error {
 	changed := slices.DeleteFunc(slices.Clone(members), func(m *member) bool { return m.state.encode() == m.stored })
-	if done, err := migrated(s); !done || len(changed) == 0 {
-		return err
+	if len(changed) == 0 {
+		return nil
 	}
 	rows, err := s.System("SELECT 1 FROM datapunk_pipeline.pipelines WHERE id = $1 AND version = $2 FOR UPDATE", p.id, p.version)
 	if err == nil && rows == nil {
@@ -126,15 +123,8 @@ func (t *tableState) count(l *load.Loader) {
 
 // writers counts the sources of each table that pipelines load, and lists the targets of streams.
 func writers(s ext.Session) (sources map[types.OID]int, streamed []types.OID, err error) {
-	done, err := migrated(s)
-	if err != nil {
-		return nil, nil, err
-	}
-	sql := "SELECT target::oid, source IS NOT NULL AND NOT definition ? 'cursor_column' FROM datapunk_pipeline.pipelines"
-	if done {
-		sql += " UNION ALL SELECT target::oid, true FROM datapunk_pipeline.tables"
-	}
-	rows, err := s.System(sql)
+	rows, err := s.System(`SELECT target::oid, source IS NOT NULL AND NOT definition ? 'cursor_column' FROM datapunk_pipeline.pipelines
+		UNION ALL SELECT target::oid, true FROM datapunk_pipeline.tables`)
 	sources = map[types.OID]int{}
 	for _, r := range rows {
 		if sources[types.OID(r.Int(0))]++; r.Bool(1) {

@@ -1,12 +1,6 @@
 package pipeline
 
-import (
-	"encoding/json"
-	"slices"
-
-	"datapunk/catalog/desc"
-	"datapunk/ext"
-)
+import "encoding/json"
 
 var migrations = []string{addLedger, addTables, addCursors}
 
@@ -30,19 +24,6 @@ ALTER TABLE datapunk_pipeline.table_states ENABLE ROW LEVEL SECURITY`
 const addCursors = `
 CREATE TABLE datapunk_pipeline.cursors (pipeline bigint, chunk bigint, state jsonb NOT NULL, PRIMARY KEY (pipeline, chunk));
 ALTER TABLE datapunk_pipeline.cursors ENABLE ROW LEVEL SECURITY`
-
-// migrated reports whether the migrations for ledgers and tables have run.
-func migrated(s ext.Session) (bool, error) { return migratedTo(s, addTables) }
-
-// migratedTo reports whether a migration has run. It waits for the last node of a rolling upgrade.
-func migratedTo(s ext.Session, migration string) (bool, error) {
-	snapshot, err := s.Catalog()
-	if err != nil {
-		return false, err
-	}
-	e, _ := snapshot.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}).(*desc.Extension)
-	return e != nil && e.Migrations > slices.Index(migrations, migration), nil
-}
 
 // currentDefinition is the column definition in today's form. It converts when a pipeline is read, so that it covers dumps
 // and branches too. A folder from before release 0.5 had no subfolders, and an older stream kept the versions of a row.

@@ -263,11 +263,12 @@ func (x *mirrorSource) saveLoaded(s ext.Session) (err error) {
 			return err
 		}
 	}
-	x.registry.migrated, err = migrated(s)
-	for i := 0; i < len(x.entries) && err == nil; i++ {
-		err = x.registry.insertRow(s, x.entries[i])
+	for _, e := range x.entries {
+		if err := x.registry.insertRow(s, e); err != nil {
+			return err
+		}
 	}
-	return err
+	return nil
 }
 
 func (x *mirrorSource) finish(_ context.Context, _ progress, err error) error {

@@ -26,7 +26,8 @@ const extension = "datapunk_pipeline"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: migrations, Kinds: objectKinds, Health: withDiverged(health), Jobs: listJobs,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: migrations, ScriptIsCurrent: true, RequiredMigrations: 3,
+		Kinds: objectKinds, Health: withDiverged(health), Jobs: listJobs,
 		Metrics: metrics, Views: []ext.View{pipelinesView, filesView, tablesView}, Start: start,
 		BuiltinFunctions: slices.Concat(functions, tableFunctions, []ext.BuiltinFunction{previewFunction}), Routes: []ext.Route{{Pattern: "POST /ingest/{table}", Serve: serveIngest}}})
 }

@@ -5,7 +5,6 @@ import (
 	"datapunk/ingest/files"
 	"datapunk/types"
 	"datapunk/types/format"
-	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
 
@@ -41,19 +40,14 @@ func pipelineRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	ledger := safesql.Text("loaded + rejected, loaded, 0::bigint")
-	if stored, err := migrated(s); err != nil {
-		return nil, err
-	} else if stored {
-		ledger = safesql.Text("coalesce(records_read, loaded + rejected), coalesce(records_loaded, loaded), records_filtered")
-	}
-	rows, err := s.System(safesql.Format(`SELECT name, pg_get_userbyid(owner), converted->>'files', target::oid,
+	rows, err := s.System(`SELECT name, pg_get_userbyid(owner), converted->>'files', target::oid,
 			CASE WHEN paused OR installation <> $2 THEN 'paused' WHEN failures > 0 THEN 'failing' ELSE 'running' END,
 			position, loaded, rejected, CASE WHEN lag_unit IS NOT NULL THEN lag END, lag_unit,
 			CASE WHEN last_commit > clock_timestamp() - $3 THEN round(rate::numeric, 1) ELSE 0 END, last_commit,
-			CASE WHEN own THEN last_error END, last_error_at, error_table::oid, CASE WHEN own THEN converted - 'files' END, %s, source::oid
+			CASE WHEN own THEN last_error END, last_error_at, error_table::oid, CASE WHEN own THEN converted - 'files' END,
+			coalesce(records_read, loaded + rejected), coalesce(records_loaded, loaded), records_filtered, source::oid
 		FROM (SELECT *, `+currentDefinition+` AS converted FROM datapunk_pipeline.pipelines) p, pg_has_role($1::oid, owner, 'USAGE') own
-		WHERE own OR pg_has_role($1::oid, 'pg_read_all_stats', 'USAGE') ORDER BY name`, ledger).String(), s.User().OID, here, rateWindow)
+		WHERE own OR pg_has_role($1::oid, 'pg_read_all_stats', 'USAGE') ORDER BY name`, s.User().OID, here, rateWindow)
 	if err != nil {
 		return nil, err
 	}
@@ -95,17 +89,10 @@ var filesView = ext.View{OID: 15108, Name: "pipeline_files", Grantee: ext.Public
 	}}
 
 func fileRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
-	if installed, err := ext.Installed(s, extension); !installed {
-		return nil, err
-	}
-	table, err := filesTable(s)
-	if err != nil {
-		return nil, err
-	}
-	return s.System(safesql.Format(`SELECT name, path, size, line, CASE WHEN NOT replaced THEN done END, loaded_at,
+	return ext.SystemIfInstalled(s, extension, `SELECT name, path, size, line, CASE WHEN NOT replaced THEN done END, loaded_at,
 			l.read, l.loaded, l.rejected, l.filtered, replaced, f.state->>'renamed_from',
 			CASE WHEN f.state ? 'digest' AND done THEN lag(path) OVER (PARTITION BY pipeline, f.state->'digest' ORDER BY loaded_at, generation) END
-		FROM datapunk_pipeline.pipelines p JOIN %s f ON pipeline = p.id, coalesce(f.state ? 'replaced', false) replaced,
+		FROM datapunk_pipeline.pipelines p JOIN datapunk_pipeline.files f ON pipeline = p.id, coalesce(f.state ? 'replaced', false) replaced,
 			jsonb_to_record(coalesce(f.state->'ledger', '{}')) l (read bigint, loaded bigint, rejected bigint, filtered bigint)
-		WHERE pg_has_role($1::oid, owner, 'USAGE') ORDER BY 1, 2, generation`, table).String(), s.User().OID)
+		WHERE pg_has_role($1::oid, owner, 'USAGE') ORDER BY 1, 2, generation`, s.User().OID)
 }

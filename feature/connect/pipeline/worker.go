@@ -251,8 +251,8 @@ func (w *worker) advance(s ext.Session, l *load.Loader, now progress) error {
 
 // addToLedger has to precede the update of loaded and rejected, from which a ledger starts.
 func (w *worker) addToLedger(s ext.Session, l load.Ledger) error {
-	if stored, err := migrated(s); !stored || l.Read == 0 {
-		return err
+	if l.Read == 0 {
+		return nil
 	}
 	_, err := s.System(`UPDATE datapunk_pipeline.pipelines SET records_read = coalesce(records_read, loaded + rejected) + $2,
 		records_loaded = coalesce(records_loaded, loaded) + $3, records_filtered = records_filtered + $4 WHERE id = $1`, w.id, l.Read, l.Loaded, l.Filtered)

@@ -25,21 +25,8 @@ var divergenceFunctions = []ext.BuiltinFunction{
 		Comment: "Clears the warning that a sink's receiver differs from its table, and sends nothing."},
 }
 
-// recordsDivergence reports whether divergenceMigration has run.
-func recordsDivergence(s ext.Session) (bool, error) {
-	c, err := s.Catalog()
-	if err != nil {
-		return false, err
-	}
-	sinks := memberTable(c)
-	return sinks != nil && c.RelationNamed(sinks.Schema, "divergences") != nil, nil
-}
-
 // setDiverged stores a cause, which must quote no data. An empty one says that the receiver is right.
 func (k *sink) setDiverged(s ext.Session, cause string) error {
-	if ready, err := recordsDivergence(s); !ready {
-		return err
-	}
 	if cause == "" {
 		_, err := s.System("DELETE FROM datapunk_sink.divergences WHERE sink = $1", k.id)
 		return err
@@ -52,11 +39,6 @@ func resyncSink(s ext.Session, args ext.Row) (any, error) {
 	k, err := owned(s, args.Text(0))
 	if err != nil {
 		return nil, err
-	}
-	if ready, err := recordsDivergence(s); err != nil {
-		return nil, err
-	} else if !ready {
-		return nil, pgerr.New(pgerr.FeatureNotSupported, "a sink cannot be resynchronized until all nodes are upgraded")
 	}
 	if k.paused || k.restored {
 		s.Notice(&ext.Error{Severity: "NOTICE", Code: pgerr.SuccessfulCompletion, Message: "sink \"" + k.name + "\" will send all rows when it is resumed"})

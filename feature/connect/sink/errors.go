@@ -1,8 +1,6 @@
 package sink
 
 import (
-	"cmp"
-
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -31,15 +29,6 @@ ALTER TABLE datapunk_sink.sinks ALTER max_errors SET DEFAULT 0;
 UPDATE datapunk_sink.sinks SET max_errors = 0 WHERE max_errors = 1000;`
 
 const maxErrorLimit = 100_000
-
-// hasErrorTable reports whether errorsMigration has run.
-func hasErrorTable(s ext.Session) (bool, error) {
-	if installed, err := ext.Installed(s, extension); !installed {
-		return false, err
-	}
-	rows, err := s.System("SELECT 1 WHERE to_regclass('datapunk_sink.errors') IS NOT NULL")
-	return rows != nil, err
-}
 
 // identity is what the error table keeps of an event. It has no values but the key, so that it is no further copy of the data.
 type identity struct {
@@ -83,9 +72,6 @@ func (r *rejections) add(event identity, column string, cause error) error {
 }
 
 func (r *rejections) measure(s ext.Session) error {
-	if exists, err := hasErrorTable(s); !exists {
-		return err
-	}
 	rows, err := s.System(`SELECT max_errors - (SELECT count(*) FROM datapunk_sink.errors WHERE sink = $1)
 		FROM datapunk_sink.sinks WHERE id = $1`, r.sink)
 	if rows != nil {
@@ -153,9 +139,6 @@ func retryOwned(s ext.Session, name string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if exists, err := hasErrorTable(s); !exists {
-		return 0, cmp.Or[error](err, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "sinks get their error table when all nodes are upgraded"))
-	}
 	_, err = s.System("UPDATE datapunk_sink.sinks SET version = version + 1 WHERE id = $1 AND failures > 0", k.id)
 	return k.id, err
 }
@@ -174,10 +157,7 @@ var errorsView = ext.View{OID: 15552, Name: "sink_errors", Grantee: ext.Public, 
 	}}
 
 func errorRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
-	if exists, err := hasErrorTable(s); !exists {
-		return nil, err
-	}
-	rows, err := s.System(`SELECT name, logged_at, lsn, operation, key::text, col, sqlstate, msg, source::oid
+	rows, err := ext.SystemIfInstalled(s, extension, `SELECT name, logged_at, lsn, operation, key::text, col, sqlstate, msg, source::oid
 		FROM datapunk_sink.errors JOIN datapunk_sink.sinks ON id = sink WHERE pg_has_role($1::oid, owner, 'USAGE') ORDER BY 1, 3, 5`, s.User().OID)
 	for i, r := range rows {
 		if _, _, refusal := readable(s, types.OID(r.Int(8))); refusal != nil {

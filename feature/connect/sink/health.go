@@ -15,18 +15,7 @@ var (
 )
 
 func health(s ext.Session) (list []ext.Problem, err error) {
-	checks := []func(ext.Session) ([]ext.Problem, error){stuck}
-	if exists, err := recordsDivergence(s); err != nil {
-		return nil, err
-	} else if exists {
-		checks = append(checks, diverged)
-	}
-	if exists, err := hasErrorTable(s); err != nil {
-		return nil, err
-	} else if exists {
-		checks = append(checks, rejectedEvents)
-	}
-	for _, check := range checks {
+	for _, check := range []func(ext.Session) ([]ext.Problem, error){stuck, diverged, rejectedEvents} {
 		found, err := check(s)
 		if err != nil {
 			return nil, err

@@ -38,7 +38,7 @@ func list(s ext.Session, condition string, args ...any) (found []*sink, err erro
 		return nil, err
 	}
 	rows, err := s.System(`SELECT id, version, failures, position, name, url, server, format, slot, owner::oid, source::oid, schedule, paused,
-		installation, needs_snapshot, expired, round_end, (to_jsonb(k)->>'resync')::bigint FROM datapunk_sink.sinks k WHERE `+condition, args...)
+		installation, needs_snapshot, expired, round_end, resync::bigint FROM datapunk_sink.sinks k WHERE `+condition, args...)
 	for _, r := range rows {
 		found = append(found, &sink{id: r.Int(0), version: r.Int(1), failures: r.Int(2), position: r.Int(3), name: r.Text(4), url: r.Text(5),
 			server: r.Text(6), format: r.Text(7), slot: r.Text(8), owner: types.OID(r.Int(9)), source: types.OID(r.Int(10)),

@@ -35,13 +35,12 @@ const (
 
 // markStale is the DDL hook.
 func markStale(s ext.Session, c *ext.DDLCommand) error {
-	sinks := memberTable(c.After)
-	if sinks == nil || c.Scripted {
+	if c.Scripted || c.After.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
 		return nil
 	}
 	for _, id := range c.Changed {
 		if relabeled(c, id) {
-			if err := markUsers(s, c.After, sinks, id.OID); err != nil {
+			if err := markUsers(s, c.After, id.OID); err != nil {
 				return err
 			}
 		}
@@ -54,7 +53,7 @@ func markStale(s ext.Session, c *ext.DDLCommand) error {
 			continue
 		}
 		for _, source := range sources {
-			if err := markSinks(s, c.After, sinks, source, need, probe); err != nil {
+			if err := markSinks(s, c.After, source, need, probe); err != nil {
 				return err
 			}
 		}
@@ -70,7 +69,7 @@ func relabeled(c *ext.DDLCommand, id desc.ID) bool {
 }
 
 // markUsers marks the sinks of the tables that have values of an enum.
-func markUsers(s ext.Session, c catalog.Snapshot, sinks *desc.Relation, enum types.OID) error {
+func markUsers(s ext.Session, c catalog.Snapshot, enum types.OID) error {
 	var has func(t *types.Type) bool
 	has = func(t *types.Type) bool {
 		return t != nil && (t.Root().OID == enum || t.Root().IsArray() && has(t.Root().Elem) ||
@@ -85,7 +84,7 @@ func markUsers(s ext.Session, c catalog.Snapshot, sinks *desc.Relation, enum typ
 			}
 		}
 		if need != inSync && err == nil {
-			err = markSinks(s, c, sinks, r, need, nil)
+			err = markSinks(s, c, r, need, nil)
 		}
 	}
 	return err
@@ -107,15 +106,6 @@ func replaced(before, after *desc.Relation) (need resync) {
 		}
 	}
 	return need
-}
-
-// memberTable returns the table of sinks, or nil.
-func memberTable(c catalog.Snapshot) *desc.Relation {
-	schema := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: extension})
-	if schema == nil || c.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
-		return nil
-	}
-	return c.RelationNamed(schema.ID().OID, "sinks")
 }
 
 // staleness returns what a statement's change of one table demands of the sinks of some tables. If probe is not nil, it does
@@ -182,7 +172,7 @@ func retyped(c *ext.DDLCommand, before, after *desc.Relation) (need resync) {
 }
 
 // markSinks marks the sinks of one table.
-func markSinks(s ext.Session, c catalog.Snapshot, sinks, source *desc.Relation, need resync, probe *desc.Relation) error {
+func markSinks(s ext.Session, c catalog.Snapshot, source *desc.Relation, need resync, probe *desc.Relation) error {
 	if source = c.Relation(source.OID); source == nil {
 		return nil
 	}
@@ -209,9 +199,6 @@ func markSinks(s ext.Session, c catalog.Snapshot, sinks, source *desc.Relation, 
 			}
 		}
 		return nil
-	}
-	if sinks.Number("resync") <= 0 {
-		return pgerr.Newf(pgerr.FeatureNotSupported, "sink \"%s\" cannot follow this change until all nodes are upgraded", found[0].name)
 	}
 	for _, k := range found {
 		if err := k.demand(s, need); err != nil {

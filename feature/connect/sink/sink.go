@@ -22,8 +22,8 @@ var scripts embed.FS
 func init() {
 	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Health: health, Jobs: listJobs, Metrics: metrics,
 		Views: []ext.View{sinksView, errorsView}, BuiltinFunctions: slices.Concat(functions, errorFunctions, divergenceFunctions),
-		Migrations: []string{errorsMigration, resyncMigration, divergenceMigration, stopMigration},
-		DDL:        markStale, Settings: []ext.Setting{{Name: resyncSetting, Kind: "enum", Options: []string{"off", "snapshot", "replace"}, Default: "snapshot",
+		Migrations: []string{errorsMigration, resyncMigration, divergenceMigration, stopMigration}, ScriptIsCurrent: true, RequiredMigrations: 3,
+		DDL: markStale, Settings: []ext.Setting{{Name: resyncSetting, Kind: "enum", Options: []string{"off", "snapshot", "replace"}, Default: "snapshot",
 			Context: "user", About: "Sets what sinks send after a statement that changes rows without logging them, such as DETACH PARTITION."}}})
 }
 
@@ -93,19 +93,13 @@ func sinkRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	cause := "NULL::text"
-	if exists, err := recordsDivergence(s); err != nil {
-		return nil, err
-	} else if exists {
-		cause = "(SELECT cause FROM datapunk_sink.divergences WHERE sink = id)"
-	}
 	rows, err := s.System(`SELECT name, pg_get_userbyid(owner), source::oid, CASE WHEN own THEN url END, format,
 			CASE WHEN paused OR installation <> $2 THEN 'paused' WHEN failures > 0 THEN 'failing' WHEN name IS NULL THEN 'tracking'
-				WHEN needs_snapshot OR position IS NULL OR migrated->>'resync' <> '0' THEN 'snapshot' ELSE 'running' END, pg_lsn(position),
+				WHEN needs_snapshot OR position IS NULL OR resync <> 0 THEN 'snapshot' ELSE 'running' END, pg_lsn(position),
 			CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END - pg_lsn(position),
 			sent, last_delivery, CASE WHEN own THEN last_error END, last_error_at, slot,
-			coalesce(migrated->>'rejected', '0')::bigint, coalesce(migrated->>'max_errors', '0')::bigint, `+cause+`, owner::oid
-		FROM datapunk_sink.sinks k, to_jsonb(k) migrated, pg_has_role($1::oid, owner, 'USAGE') own
+			rejected, max_errors::bigint, (SELECT cause FROM datapunk_sink.divergences WHERE sink = id), owner::oid
+		FROM datapunk_sink.sinks, pg_has_role($1::oid, owner, 'USAGE') own
 		WHERE own OR pg_has_role($1::oid, 'pg_read_all_stats', 'USAGE') ORDER BY name`, s.User().OID, here)
 	for i, r := range rows {
 		if refusal := ext.CheckOwner(s.Host(), s.Database().Name, types.OID(r.Int(16))); refusal != nil {

@@ -30,7 +30,8 @@ var (
 )
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Start: start, Migrations: []string{dashboardsMigration},
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Kinds: objectKinds, Start: start,
+		Migrations: []string{dashboardsMigration}, ScriptIsCurrent: true, RequiredMigrations: 1,
 		Views:            []ext.View{savedQueries, dashboardsView},
 		BuiltinFunctions: []ext.BuiltinFunction{linkFunction, saveFunction, dropFunction, saveDashboardFunction, dropDashboardFunction, warningsFunction},
 		Routes: []ext.Route{

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 
-	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
@@ -61,23 +60,9 @@ var dashboardsView = ext.View{OID: 15614, Name: "dashboards", Grantee: ext.Publi
 		{Name: "shared_with", Type: types.JSONB, Comment: "An array of role names, perhaps with `public`."},
 		{Name: "panels", Type: types.JSONB, Comment: "An array of each pinned query's `name`, `query` and `chart`, and whether it is `inherited` from an earlier owner."}}}
 
-// migrated reports whether dashboardsMigration has run.
-func migrated(s ext.Session) (bool, error) {
-	c, err := s.Catalog()
-	if err != nil {
-		return false, err
-	}
-	e, _ := c.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}).(*desc.Extension)
-	return e != nil && e.Migrations > 0, nil
-}
-
 func dashboardRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
-	if ready, err := migrated(s); err != nil {
+	if installed, err := ext.Installed(s, extension); !installed {
 		return nil, err
-	} else if !ready {
-		return ifInstalled(s, `SELECT dashboard, pg_get_userbyid(owner)::text, NULL::text, '{}'::jsonb, '[]'::jsonb,
-			jsonb_agg(jsonb_build_object('name', name, 'query', query, 'chart', chart, 'inherited', false) ORDER BY name)
-			FROM datapunk_console.queries WHERE owner = $1 AND dashboard IS NOT NULL GROUP BY owner, dashboard`, s.User().OID)
 	}
 	objects, err := object.List(s)
 	if err != nil {
@@ -111,10 +96,6 @@ func saveDashboard(s ext.Session, args ext.Row) (any, error) {
 		return nil, pgerr.New(pgerr.InvalidParameterValue, "the settings of a dashboard must be a JSON object")
 	} else if err := s.Install(extension); err != nil {
 		return nil, err
-	} else if ready, err := migrated(s); err != nil {
-		return nil, err
-	} else if !ready {
-		return nil, pgerr.New(pgerr.FeatureNotSupported, "dashboards cannot be arranged or shared until all nodes are upgraded")
 	} else if _, err := object.LockRole(s, s.User().OID); err != nil {
 		return nil, err
 	}
@@ -151,9 +132,7 @@ func removeDashboard(s ext.Session, owner, name string) (found bool, err error) 
 	unpinned, err := ifInstalled(s, "UPDATE datapunk_console.queries SET dashboard = NULL WHERE owner = $1::text::oid AND dashboard = $2 RETURNING 1", owner, name)
 	if err != nil {
 		return false, err
-	} else if ready, err := migrated(s); !ready {
-		return unpinned != nil, err
 	}
-	deleted, err := s.System("DELETE FROM datapunk_console.dashboards WHERE owner = $1::text::oid AND name = $2 RETURNING 1", owner, name)
+	deleted, err := ifInstalled(s, "DELETE FROM datapunk_console.dashboards WHERE owner = $1::text::oid AND name = $2 RETURNING 1", owner, name)
 	return unpinned != nil || deleted != nil, err
 }

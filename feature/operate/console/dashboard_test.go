@@ -5,7 +5,6 @@ import (
 	"os/exec"
 	"testing"
 
-	"datapunk/ext"
 	"datapunk/internal/testsize"
 	"datapunk/server/nodetest"
 )
@@ -84,23 +83,4 @@ func TestDashboardIsDumped(t *testing.T) {
 		t.Fatalf("%v: %s", err, output)
 	}
 	nodetest.Connect(t, c.URL("viewer", "restored")).Want(listed, `d|app|["team"]|SELECT 1|false`)
-}
-
-// During a rolling upgrade the extension lacks its migrations. This test hides them from all nodes, so it is not parallel.
-func TestSavingBeforeTheMigration(t *testing.T) {
-	testsize.Slow(t)
-	e := ext.Find("datapunk_console")
-	migrations := e.Migrations
-	t.Cleanup(func() { e.Migrations = migrations })
-	e.Migrations = nil
-	n := nodetest.Start(t)
-	n.Run("SELECT datapunk.save_query('q', 'SELECT 1', dashboard => 'd'), datapunk.save_query('r', 'SELECT 2', dashboard => 'e')")
-	n.Run("SELECT datapunk.save_query('q', 'SELECT 3', dashboard => 'd'), datapunk.drop_dashboard('e')")
-	n.Want(listed, "d|postgres|[]|SELECT 3|false")
-	n.Fails("SELECT datapunk.save_dashboard('d')", "0A000")
-
-	n.RestartAfter(func() { e.Migrations = migrations })
-	n.Await("SELECT to_regclass('datapunk_console.dashboards') IS NOT NULL", "t")
-	n.Run("SELECT datapunk.save_dashboard('d')")
-	n.Want(listed, "d|postgres|[]|SELECT 3|false")
 }

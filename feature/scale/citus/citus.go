@@ -16,18 +16,20 @@ import (
 
 const shardCountSetting = "citus.shard_count"
 
-var (
-	//go:embed *.control citus--*.sql
-	files embed.FS
-	//go:embed everyday.sql
-	everydayMigration string
-)
+//go:embed *.control citus--*.sql
+var files embed.FS
+
+// everydayMigration adds the views of activity and the functions for time partitions.
+const everydayMigration = `-- APPLY DEFINITIONS
+GRANT SELECT ON pg_dist_shard_placement, citus_stat_activity, citus_dist_stat_activity, citus_locks, citus_lock_waits, time_partitions,
+  citus_internal.partition_bounds TO PUBLIC;`
 
 func init() {
-	ext.Register(ext.Extension{Name: distribution.Extension, Files: files, Migrations: []string{everydayMigration}, Symbol: symbol, DDL: afterDDL, Settings: []ext.Setting{
-		{Name: shardCountSetting, Kind: "integer", Default: strconv.Itoa(distribution.DefaultShards), Min: 1, Max: placement.Buckets,
-			About: "Sets the number of shards of a new distributed table."},
-	}})
+	ext.Register(ext.Extension{Name: distribution.Extension, Files: files, Migrations: []string{everydayMigration}, ScriptIsCurrent: true,
+		Symbol: symbol, DDL: afterDDL, Settings: []ext.Setting{
+			{Name: shardCountSetting, Kind: "integer", Default: strconv.Itoa(distribution.DefaultShards), Min: 1, Max: placement.Buckets,
+				About: "Sets the number of shards of a new distributed table."},
+		}})
 }
 
 func symbol(name string) *function.Impl {

@@ -25,7 +25,8 @@ var scripts embed.FS
 func init() {
 	branch.Erasure.Repeat, branch.Erasure.Implied, branch.Erasure.Records = repeatErasure, impliedKeys, signInRecords
 	object.RegisterCarrier("datapunk_hold", holdsCarrier)
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: []string{followMigration}, Kinds: objectKinds, Jobs: listJobs, DDL: afterDDL, Health: unenforcedHolds,
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: []string{followMigration}, ScriptIsCurrent: true,
+		Kinds: objectKinds, Jobs: listJobs, DDL: afterDDL, Health: unenforcedHolds,
 		Functions:        function.Table{"enforce_hold": ext.Trigger(enforceHold), "is_held": function.Row(isHeld), "catch_up": ext.Function(catchUp)},
 		Views:            []ext.View{receiptsView, holdsView, policiesView},
 		BuiltinFunctions: slices.Concat(subjectFunctions, holdFunctions, retentionFunctions, reportFunctions),

@@ -9,8 +9,12 @@ CREATE TABLE datapunk_compliance.receipts (
   subject_key text NOT NULL,
   deleted jsonb NOT NULL,
   unlinked jsonb NOT NULL,
-  remains jsonb NOT NULL
+  remains jsonb NOT NULL,
+  shared text,
+  layout text
 );
+
+CREATE TABLE datapunk_compliance.recompressions (relation oid NOT NULL, id uuid PRIMARY KEY DEFAULT gen_random_uuid());
 
 CREATE TABLE datapunk_compliance.holds (
   id bigserial PRIMARY KEY,
@@ -49,6 +53,7 @@ CREATE FUNCTION datapunk_compliance.is_held(oid, VARIADIC "any") RETURNS boolean
 
 -- Row security without policies keeps pg_write_all_data out.
 ALTER TABLE datapunk_compliance.receipts ENABLE ROW LEVEL SECURITY;
+ALTER TABLE datapunk_compliance.recompressions ENABLE ROW LEVEL SECURITY;
 ALTER TABLE datapunk_compliance.holds ENABLE ROW LEVEL SECURITY;
 ALTER TABLE datapunk_compliance.held_columns ENABLE ROW LEVEL SECURITY;
 ALTER TABLE datapunk_compliance.held_keys ENABLE ROW LEVEL SECURITY;

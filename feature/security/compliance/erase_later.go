@@ -18,8 +18,8 @@ import (
 // Compressed segments and Iceberg snapshots take too long to rewrite for the transaction of an erasure, which leaves them to jobs.
 
 // followMigration also extends the holds and the erasures of earlier releases.
-const followMigration = `ALTER TABLE datapunk_compliance.receipts ADD shared text, ADD layout text;
-CREATE TABLE datapunk_compliance.recompressions (relation oid NOT NULL, id uuid PRIMARY KEY DEFAULT gen_random_uuid());
+const followMigration = `ALTER TABLE datapunk_compliance.receipts ADD IF NOT EXISTS shared text, ADD IF NOT EXISTS layout text;
+CREATE TABLE IF NOT EXISTS datapunk_compliance.recompressions (relation oid NOT NULL, id uuid PRIMARY KEY DEFAULT gen_random_uuid());
 ALTER TABLE datapunk_compliance.recompressions ENABLE ROW LEVEL SECURITY;
 CREATE FUNCTION datapunk_compliance.catch_up() RETURNS boolean AS '$libdir/datapunk_compliance' LANGUAGE C;
 SELECT datapunk_compliance.catch_up();

@@ -178,7 +178,14 @@ func (h *Host) jobSources() (list []jobs.Source, err error) {
 }
 
 func (h *Host) loadJobs(ctx context.Context, source jobs.Source) ([]ext.Job, error) {
-	list, err := ext.Find(source.Extension.Name).Jobs(ctx, h, source.Database.Name)
+	c, err := h.options.Catalog(source.Database.OID)
+	if err == nil {
+		err = ext.CheckMigrated(c, source.Extension.Name)
+	}
+	var list []ext.Job
+	if err == nil {
+		list, err = ext.Find(source.Extension.Name).Jobs(ctx, h, source.Database.Name)
+	}
 	if err == nil {
 		err = object.HoldPaused(ctx, h, source.Database.Name, source.Extension.Name, list)
 	}

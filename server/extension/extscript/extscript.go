@@ -208,7 +208,7 @@ func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.C
 	if err := in.updateExtension(ctx, w, c, e.OID, steps[1:]); err != nil {
 		return err
 	}
-	return in.migrate(ctx, w, e.OID)
+	return in.migrate(ctx, w, e.OID, true)
 }
 
 // targetSchema finds the schema for an extension's objects: the one given, or that of the control file, which is created if need be,

@@ -3,13 +3,16 @@ package extscript
 import (
 	"cmp"
 	"context"
+	"regexp"
 	"slices"
+	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/object"
 	"datapunk/internal/clusterversion"
+	"datapunk/internal/pgerr"
 	"datapunk/server/cluster/upgrade"
 	"datapunk/types"
 )
@@ -28,9 +31,10 @@ func knownMigrations(h ext.Host, e *desc.Extension) (n int) {
 	return n
 }
 
-// upgraded reports whether all nodes know the migrations and object kinds of a registered extension.
-func upgraded(h ext.Host, e *desc.Extension) bool {
-	return knownMigrations(h, e) == len(ext.Find(e.Name).Migrations)
+// canMigrate reports whether all nodes know a pending migration of a registered extension, or all its migrations and object kinds.
+func canMigrate(h ext.Host, e *desc.Extension) bool {
+	known := knownMigrations(h, e)
+	return known > e.Migrations || known == len(ext.Find(e.Name).Migrations)
 }
 
 func needsMigration(c catalog.Snapshot, e *desc.Extension) bool {
@@ -42,9 +46,41 @@ func needsMigration(c catalog.Snapshot, e *desc.Extension) bool {
 	return e.Migrations < len(registered.Migrations) || setup != ""
 }
 
+// The lines that ext.Extension.Migrations describes.
+const (
+	applyDefinitions = "-- APPLY DEFINITIONS\n"
+	beginDefinitions = "-- BEGIN DEFINITIONS\n"
+	endDefinitions   = "-- END DEFINITIONS\n"
+)
+
+var createDefinition = regexp.MustCompile(`\bCREATE (FUNCTION|PROCEDURE|VIEW)\b`)
+
+// withDefinitions returns the scripts that run pending migrations. If one of those applies the definitions, they become one script.
+func withDefinitions(c *ext.Control, version string, pending []string) ([]string, error) {
+	if !slices.ContainsFunc(pending, func(m string) bool { return strings.Contains(m, applyDefinitions) }) {
+		return pending, nil
+	}
+	script, err := c.Script("", version)
+	if err != nil {
+		return nil, err
+	}
+	_, script, _ = strings.Cut(script, beginDefinitions)
+	definitions, _, found := strings.Cut(script, endDefinitions)
+	if !found {
+		return nil, pgerr.Newf(pgerr.InvalidObjectDefinition, "the script of extension \"%s\" has no section of definitions", c.Name)
+	}
+	var first, last []string
+	for _, migration := range pending {
+		before, after, _ := strings.Cut(migration, applyDefinitions)
+		first, last = append(first, before), append(last, after)
+	}
+	first = append(first, createDefinition.ReplaceAllString(definitions, "CREATE OR REPLACE $1"))
+	return []string{strings.Join(append(first, last...), "\n;\n")}, nil
+}
+
 // migrate runs the pending ext.Extension.Migrations, and adds what the extension's object kinds need. During a rolling upgrade it
-// runs those of the previous release, whose dumps need their tables.
-func (in *Installer) migrate(ctx context.Context, w catalog.Writer, oid types.OID) error {
+// runs those of the previous release, whose dumps need their tables. installing is set if the extension's script has just run.
+func (in *Installer) migrate(ctx context.Context, w catalog.Writer, oid types.OID, installing bool) error {
 	current := func() *desc.Extension { e, _ := w.Snapshot().Get(desc.ClassExtension, oid).(*desc.Extension); return e }
 	if err := w.Lock(ctx, desc.ID{Class: desc.ClassExtension, OID: oid}); err != nil {
 		return err
@@ -58,9 +94,12 @@ func (in *Installer) migrate(ctx context.Context, w catalog.Writer, oid types.OI
 		return nil
 	}
 	c, err := ext.ParsePath("$system").Find(e.Name)
-	migrations := ext.Find(e.Name).Migrations[:known]
-	for i := e.Migrations; i < len(migrations) && err == nil; i++ {
-		err = in.runText(ctx, w, c, current(), migrations[i], true)
+	var scripts []string
+	if registered := ext.Find(e.Name); err == nil && e.Migrations < known && !(installing && registered.ScriptIsCurrent) {
+		scripts, err = withDefinitions(c, e.Version, registered.Migrations[e.Migrations:known])
+	}
+	for i := 0; i < len(scripts) && err == nil; i++ {
+		err = in.runText(ctx, w, c, current(), scripts[i], true)
 	}
 	if err != nil {
 		return err
@@ -76,7 +115,7 @@ func (in *Installer) migrate(ctx context.Context, w catalog.Writer, oid types.OI
 			return !slices.Contains(e.Members, desc.ID{Class: g.On.Class, OID: g.On.OID}) &&
 				!slices.ContainsFunc(initial, func(old desc.InitialGrants) bool { return old.On == g.On })
 		})
-		e.Migrations = max(e.Migrations, len(migrations))
+		e.Migrations = max(e.Migrations, known)
 		e.Tables = slices.DeleteFunc(e.Tables, func(t desc.DumpedTable) bool { return slices.Contains(replaced, t.Relation) })
 		return nil
 	})

@@ -19,16 +19,16 @@ import (
 
 const problems = "SELECT detail FROM datapunk.health WHERE name = 'upgrade'"
 
-// startWith runs a node as if its binary had further migrations of timescaledb. No other node may run meanwhile.
+// startWith runs a node as if timescaledb had further migrations, which its script lacks. No other node may run meanwhile.
 func startWith(t *testing.T, options config.Options, migrations ...string) (connect func(database string) *nodetest.Conn, stop func()) {
 	e := ext.Find("timescaledb")
 	released := e.Migrations
-	e.Migrations = slices.Concat(released, migrations)
+	e.Migrations, e.ScriptIsCurrent = slices.Concat(make([]string, len(released)), migrations), false
 	n, err := nodetest.StartNode(t, options)
 	nodetest.Must(t, err)
 	stop = sync.OnceFunc(func() {
 		nodetest.Must(t, n.Stop())
-		e.Migrations = released
+		e.Migrations, e.ScriptIsCurrent = released, true
 	})
 	t.Cleanup(stop)
 	return func(database string) *nodetest.Conn {

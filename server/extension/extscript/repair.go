@@ -17,7 +17,7 @@ import (
 // Unrepaired returns the extensions that an earlier version has installed, and for which Repair has work.
 func Unrepaired(c catalog.Snapshot, h ext.Host) (list []*desc.Extension) {
 	for o := range c.All(desc.ClassExtension) {
-		if e := o.(*desc.Extension); mayHaveDefaultGrants(e) || needsMigration(c, e) && upgraded(h, e) {
+		if e := o.(*desc.Extension); mayHaveDefaultGrants(e) || needsMigration(c, e) && canMigrate(h, e) {
 			list = append(list, e)
 		}
 	}
@@ -44,7 +44,7 @@ func (in *Installer) Repair(ctx context.Context, e *desc.Extension) (revoked []s
 	if err != nil {
 		return nil, err
 	}
-	return revoked, in.migrate(ctx, w, e.OID)
+	return revoked, in.migrate(ctx, w, e.OID, false)
 }
 
 func (in *Installer) revokeDefaults(ctx context.Context, w catalog.Writer, e *desc.Extension) ([]string, error) {

@@ -1,2 +1,0 @@
--- Compression.
-SELECT pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
