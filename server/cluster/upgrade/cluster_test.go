@@ -9,6 +9,7 @@ import (
 
 	"datapunk/cluster/link"
 	"datapunk/cluster/trust"
+	"datapunk/internal/clusterversion"
 	"datapunk/internal/simulation"
 	"datapunk/internal/testsize"
 	"datapunk/server/config"
@@ -28,8 +29,8 @@ func TestOldNodeCannotJoin(t *testing.T) {
 	conn, err := pgconn.ConnectConfig(t.Context(), config)
 	nodetest.Must(t, err)
 	defer conn.Close(t.Context())
-	// join applies as a binary of version 1 does.
-	join := func() (answer struct {
+	// join applies as a binary of some cluster version does.
+	join := func(version clusterversion.Version) (answer struct {
 		Refusal string
 		ID      int
 	}) {
@@ -39,41 +40,28 @@ func TestOldNodeCannotJoin(t *testing.T) {
 		c, err := (&link.End{Network: simulation.Network(), Cluster: cluster}).Dial(t.Context(), fmt.Sprint(config.Host, ":", config.Port), 0, link.Join)
 		nodetest.Must(t, err)
 		defer c.Close()
-		nodetest.Must(t, link.Send(c, map[string]string{"Token": token, "Address": nodetest.StalledAddress(t)}))
+		nodetest.Must(t, link.Send(c, map[string]any{"Token": token, "Version": version, "Address": nodetest.StalledAddress(t)}))
 		nodetest.Must(t, link.Receive(c, &answer))
 		return answer
 	}
-	old := join()
-	n.Want("SELECT version, oldest_node FROM datapunk.cluster_version", fmt.Sprint("1|", old.ID))
-	n.Run(`CREATE TABLE t (id serial PRIMARY KEY, v text NOT NULL CHECK (v <> '')); CREATE VIEW v AS TABLE t; CREATE ROLE r IN ROLE pg_monitor;
-		GRANT ALL ON t TO r; CREATE EXTENSION pg_trgm; INSERT INTO t VALUES (1, 'a'); ANALYZE t`)
-	const incremental = "CREATE MATERIALIZED VIEW m WITH (datapunk.incremental = on) AS TABLE t"
-	for _, sql := range []string{incremental, "CREATE EXTENSION anon", "SELECT datapunk.add_expectation('t', 'e', 'id > 0', severity => 'reject')"} {
-		n.Fails(sql, "until all nodes are upgraded")
+	if got := join(clusterversion.Previous - 1).Refusal; !strings.Contains(got, "cluster version 14") {
+		t.Errorf("the refusal of a release before the last is %q", got)
 	}
-	for _, sql := range []string{"ALTER DATABASE postgres SET datapunk.compatibility = 18", "ALTER SYSTEM SET datapunk.compatibility = 18"} {
-		n.Fails(sql, "until all nodes are upgraded")
-	}
-	latest := config.Copy()
-	latest.RuntimeParams["datapunk.compatibility"] = "18"
-	if _, err := pgconn.ConnectConfig(t.Context(), latest); err == nil || !strings.Contains(err.Error(), "until all nodes are upgraded") {
-		t.Errorf("connecting at level 18: %v", err)
-	}
-	n.Run(`CREATE TYPE pair AS (a int); CREATE TABLE rewritten (id int PRIMARY KEY, p pair); INSERT INTO rewritten VALUES (1, '(1)');
-		ALTER TABLE rewritten DROP CONSTRAINT rewritten_pkey; ALTER TYPE pair ADD ATTRIBUTE b int`)
-	n.Run("CREATE DATABASE mixed")
-	connect(t, n, "mixed").Want(caseRules, "É")
+	old := join(clusterversion.Previous)
+	n.Want("SELECT version, oldest_node FROM datapunk.cluster_version", fmt.Sprint("14|", old.ID))
+	n.Run("CREATE TABLE t (id serial PRIMARY KEY, v text)")
 	n.Want(required, "1|datapunk kv 1\n")
+	n.Run("CREATE MATERIALIZED VIEW m WITH (datapunk.incremental = on) AS TABLE t")
+	n.Want(required, "5|datapunk kv 5\n")
+	const newFeature = "SECURITY LABEL FOR datapunk_api ON TABLE t IS 'public'"
+	n.Fails(newFeature, "until all nodes are upgraded")
 
 	n.Run(fmt.Sprintf("CALL datapunk.remove_node('%d')", old.ID))
-	n.Run(incremental)
-	n.Want(required, "5|datapunk kv 5\n")
-	if got := join().Refusal; !strings.Contains(got, "cluster version 5") {
+	n.Run(newFeature)
+	n.Want(required, "15|datapunk kv 12\n")
+	if got := join(clusterversion.Previous).Refusal; !strings.Contains(got, "cluster version 15") {
 		t.Errorf("the refusal is %q", got)
 	}
-	n.Run("CREATE DATABASE upgraded")
-	connect(t, n, "upgraded").Want(caseRules, "é")
-	n.Want(required, "14|datapunk kv 11\n")
 }
 
 func TestFollowerRaisesFormat(t *testing.T) {
