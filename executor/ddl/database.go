@@ -73,15 +73,7 @@ func (x databaseDDL) createDatabase(u *logical.CreateDatabase) error {
 			d.Config = append(d.Config, desc.ReleaseSetting+"="+release)
 		}
 	} else {
-		// Try the current rules, then those of release 0.4. If the cluster still has a node that lacks them, an attempt
-		// fails before anything is written, and the database finally gets those of its template.
-		for _, collation := range []types.OID{wanted, 0} {
-			current := d
-			current.ASCIICase, current.Collation = true, collation
-			if err := x.copyWithLocale(&current, wanted, source); !pgerr.Is(err, pgerr.FeatureNotSupported) {
-				return err
-			}
-		}
+		d.ASCIICase, d.Collation = true, wanted
 	}
 	return x.copyWithLocale(&d, wanted, source)
 }
@@ -99,9 +91,9 @@ func inheritAudit(d, template *desc.Database) {
 	}
 }
 
-// copyWithLocale creates a database, unless its template or the cluster's version keeps it from following the wanted locale.
+// copyWithLocale creates a database, unless its template keeps it from following the wanted locale.
 func (x databaseDDL) copyWithLocale(d *desc.Database, wanted types.OID, source Source) error {
-	const hint = "Use the same %s as in the template database, or use template0 as template. All nodes must have been upgraded."
+	const hint = "Use the same %s as in the template database, or use template0 as template."
 	if collate.Set(d.Collation).Locale() != collate.Set(wanted).Locale() {
 		return pgerr.New(pgerr.InvalidParameterValue, "new collation is incompatible with the collation of the template database").WithHint(hint, "collation")
 	}
