@@ -41,20 +41,3 @@ func assign(to reflect.Value, value any) bool {
 	}
 	return true
 }
-
-// Collect scans each row into a new T. fields returns the destinations of Row.Scan. It takes the results of Session.System:
-//
-//	rows, err := s.System("SELECT id, name FROM jobs")
-//	jobs, err := ext.Collect(rows, err, func(j *job) []any { return []any{&j.id, &j.name} })
-func Collect[T any](rows []Row, err error, fields func(*T) []any) ([]T, error) {
-	if err != nil || len(rows) == 0 {
-		return nil, err
-	}
-	list := make([]T, len(rows))
-	for i, row := range rows {
-		if err := row.Scan(fields(&list[i])...); err != nil {
-			return nil, err
-		}
-	}
-	return list, nil
-}

@@ -1,7 +1,6 @@
 package ext_test
 
 import (
-	"errors"
 	"reflect"
 	"testing"
 	"time"
@@ -20,15 +19,19 @@ func TestScan(t *testing.T) {
 		timeout time.Duration
 		extra   any
 	}
-	fields := func(j *job) []any { return []any{&j.id, &j.owner, &j.state, nil, &j.due, &j.timeout, &j.extra} }
 	due := time.Unix(1e9, 0)
-	got, err := ext.Collect([]ext.Row{{int64(1), int64(10), "idle", true, due, time.Second, 1.5}, make(ext.Row, 7)}, nil, fields)
-	if want := []job{{1, 10, "idle", due, time.Second, 1.5}, {}}; err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v, %v; want %v", got, err, want)
-	}
-	failure := errors.New("the query failed")
-	if _, err := ext.Collect(nil, failure, fields); err != failure {
-		t.Errorf("got %v, want the query's error", err)
+	full := job{1, 10, "idle", due, time.Second, 1.5}
+	var j job
+	for _, c := range []struct {
+		row  ext.Row
+		want job
+	}{
+		{ext.Row{int64(1), int64(10), "idle", true, due, time.Second, 1.5}, full},
+		{make(ext.Row, 7), job{}},
+	} {
+		if err := c.row.Scan(&j.id, &j.owner, &j.state, nil, &j.due, &j.timeout, &j.extra); err != nil || !reflect.DeepEqual(j, c.want) {
+			t.Errorf("got %v, %v; want %v", j, err, c.want)
+		}
 	}
 
 	for _, c := range []struct {
