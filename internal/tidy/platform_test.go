@@ -17,7 +17,7 @@ var (
 )
 
 // testSupport are the packages that no release contains.
-var testSupport = []string{"bench/", "test/", "internal/testsize/", "kv/disk/disktest/", "server/nodetest/"}
+var testSupport = []string{"bench/", "test/", "internal/testsize/", "kv/disk/disktest/", "server/nodetest/", "server/servertest/"}
 
 func TestSystemCallsAreInPlatform(t *testing.T) {
 	testsize.Slow(t)
