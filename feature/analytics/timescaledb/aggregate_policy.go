@@ -67,9 +67,7 @@ func runRefreshPolicy(s ext.Session, args ext.Row) (any, error) {
 		return nil, err
 	} else if !hasBuckets(s, c, view) {
 		if args[1] != nil { // an earlier release accepted the policy
-			if err := refuseWindow(s, c, view); err != nil {
-				return nil, err
-			}
+			return nil, refuseWindow(s, c, view)
 		}
 		return nil, catchUp(s, c, view, false)
 	} else if err := manage(s, view.OID); err != nil { // a merge may have brought the policy alone

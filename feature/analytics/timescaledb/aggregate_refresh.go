@@ -70,9 +70,7 @@ func refreshAggregate(call *function.Call, args []*vector.Vector, i int, _ *vect
 	}
 	if !view.Windowed() && !awaitsConversion(s, c, view) && !(bounded && hasBuckets(s, c, view)) { // applying all changes covers any window
 		if !args[1].Null(i) {
-			if err := refuseWindow(s, c, view); err != nil {
-				return err
-			}
+			return refuseWindow(s, c, view)
 		}
 		return catchUp(s, c, view, o.force)
 	}
