@@ -296,6 +296,9 @@ func TestUpgradeBranchedAggregate(t *testing.T) {
 		SELECT dolt_commit('-m', 'first')
 
 		SELECT dolt_branch('side')`)
+	if u.from03 || u.dial("app", "plant").Run(converted) == "t" {
+		t.Skip("make upgrade runs it from release 0.4, whose aggregates a job converts")
+	}
 	u.in("app", "plant/side", "INSERT INTO readings VALUES ('2001-01-02', 2)\n\nSELECT dolt_commit('-m', 'side')")
 	u.replaceBinary()
 	main := u.dial("app", "plant")
