@@ -147,14 +147,20 @@ func (c *Cluster) Replace(i int, binary string) {
 	c.FailAfter(i, 0)
 }
 
-// ReplaceAll stops all nodes, and then starts them with another binary.
-func (c *Cluster) ReplaceAll(binary string) {
+// ReplaceAll stops all nodes, and then starts them with another binary. steps are the statements that its health requires.
+func (c *Cluster) ReplaceAll(binary string, steps ...string) {
 	for i := range c.processes {
 		c.kill(i)
 	}
 	c.binary = binary
 	for i := range c.processes {
 		c.start(i, "")
+	}
+	for i := range c.processes {
+		c.command(i, "sql")
+	}
+	for _, statement := range steps {
+		Connect(c.t, c.URL("postgres")).Run(statement)
 	}
 	c.awaitHealth()
 }

@@ -167,7 +167,11 @@ func TestUpgradeStoppedCluster(t *testing.T) {
 	testsize.Slow(t)
 	u := startOld(t, true)
 	u.addDatabases()
-	u.cluster.ReplaceAll(u.current)
+	var steps []string
+	if u.from03 { // the data API waits for this confirmation
+		steps = append(steps, "ALTER DATABASE shop SET datapunk.compatible_release = '0.4'")
+	}
+	u.cluster.ReplaceAll(u.current, steps...)
 	u.unlisted = false
 	u.connect("shop")
 	u.carryOn()
