@@ -102,7 +102,7 @@ func Open(ctx context.Context, h ext.Host, name string) (*Endpoint, error) {
 	if len(config.Schemas) == 0 {
 		return nil, errNotExposed
 	}
-	if refusal := checkConfirmed(h, db); refusal != nil {
+	if refusal, _ := checkConfirmed(h, snapshot, db); refusal != nil {
 		return nil, refusal
 	}
 	return &Endpoint{Host: h, Database: name, Config: config, Catalog: snapshot, authenticator: login, pool: g.pool,

@@ -12,15 +12,61 @@ import (
 	"datapunk/ext"
 )
 
-// checkConfirmed refuses a database whose code may have been written for release 0.3, where session_user was the
-// request's role. A policy such as "author = session_user" now lets roles read each other's rows (decision 084).
-func checkConfirmed(h ext.Host, d *desc.Database) *Error {
-	if !d.UnmarkedBefore04() && cmp.Or(d.StoredRelease(), h.Setting(desc.ReleaseSetting)) == "0.4" {
-		return nil
+// checkConfirmed refuses a database whose code may expect session_user to be the request's role. That was so in release 0.3,
+// and in 0.5 under a policy such as "author = session_user", which now lets roles read each other's rows (decision 084).
+// It also returns the policy, if that is the reason, which clients are not told.
+func checkConfirmed(h ext.Host, c catalog.Snapshot, d *desc.Database) (_ *Error, policy string) {
+	subject := "a database from release 0.3"
+	switch authenticator := h.Setting(authenticatorSetting); {
+	case d.UnmarkedBefore04() || cmp.Or(d.StoredRelease(), h.Setting(desc.ReleaseSetting)) != "0.4":
+	case d.StoredRelease() != "" || authenticator == "":
+		return nil, ""
+	default:
+		policy = c.MemoDefinitions(sessionUserKey(authenticator), func() any { return policyOnSessionUser(c, authenticator) }).(string)
+		if policy == "" {
+			return nil, ""
+		}
+		subject = "a database with a policy on session_user, which is the same for all requests,"
 	}
-	return Errorf(http.StatusInternalServerError, "55000", "the data API does not serve a database from release 0.3 until a superuser confirms it").
+	return Errorf(http.StatusInternalServerError, "55000", "the data API does not serve %s until a superuser confirms it", subject).
 		WithHint("Replace session_user by current_user where it means the request's role. Then run ALTER DATABASE %s SET %s = '0.4'.",
-			ext.QuoteName(d.Name), desc.ReleaseSetting)
+			ext.QuoteName(d.Name), desc.ReleaseSetting), policy
+}
+
+type sessionUserKey string
+
+// policyOnSessionUser describes a policy that reads session_user, itself or through the functions that it depends
+// on, or returns "". Code that names the authenticator, or belongs to an application with sign-in, was written for today's meaning.
+func policyOnSessionUser(c catalog.Snapshot, authenticator string) string {
+	if c.Find(desc.Lookup{Class: desc.ClassExtension, Name: "datapunk_auth"}) != nil {
+		return ""
+	}
+	visited := map[desc.ID]bool{}
+	var reads func(needs []desc.Need, code ...string) bool
+	reads = func(needs []desc.Need, code ...string) bool {
+		text := strings.ToLower(strings.Join(code, " "))
+		if strings.Contains(text, "session_user") || strings.Contains(text, "session_authorization") {
+			return !strings.Contains(text, strings.ToLower(authenticator))
+		}
+		return slices.ContainsFunc(needs, func(n desc.Need) bool {
+			f, ok := c.Get(n.On.Class, n.On.OID).(*desc.Function)
+			if !ok || visited[n.On] {
+				return false
+			}
+			visited[n.On] = true
+			return reads(f.Depends, f.Source, strings.Join(f.Body, " "))
+		})
+	}
+	for o := range c.LocalObjects() {
+		if r, ok := o.(*desc.Relation); ok && r.Persistence != desc.Temp {
+			for _, p := range r.Policies {
+				if reads(p.Depends, p.Using, p.Check) {
+					return "policy " + ext.QuoteName(p.Name) + " on " + ext.QualifiedName(c, r)
+				}
+			}
+		}
+	}
+	return ""
 }
 
 // unconfirmed reports that refusal for a database that exposes a schema.
@@ -29,7 +75,7 @@ func unconfirmed(s ext.Session) ([]ext.Problem, error) {
 	if err != nil {
 		return nil, err
 	}
-	refusal := checkConfirmed(s.Host(), catalog.DatabaseNamed(c, s.Database().Name))
+	refusal, policy := checkConfirmed(s.Host(), c, catalog.DatabaseNamed(c, s.Database().Name))
 	if refusal == nil {
 		return nil, nil
 	}
@@ -37,7 +83,11 @@ func unconfirmed(s ext.Session) ([]ext.Problem, error) {
 	if len(exposed) == 0 {
 		return nil, err
 	}
-	return []ext.Problem{{Kind: "data API", Name: s.Database().Name, State: "refuses requests", Failing: true, Hint: refusal.Hint.(string)}}, nil
+	state := "refuses requests"
+	if policy != "" {
+		state += ", since " + policy + " reads session_user"
+	}
+	return []ext.Problem{{Kind: "data API", Name: s.Database().Name, State: state, Failing: true, Hint: refusal.Hint.(string)}}, nil
 }
 
 const (
