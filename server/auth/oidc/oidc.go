@@ -1,15 +1,18 @@
-// Package oidc verifies the signatures of an OpenID Connect provider's tokens with go-oidc. It adds what that lacks: keys expire, and
-// fetches are limited in rate and size.
+// Package oidc verifies the signatures of an OpenID Connect provider's tokens with go-oidc. It adds what that lacks: keys expire and
+// serve only their declared use and algorithm, and fetches are limited in rate and size.
 package oidc
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"net/http"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -56,7 +59,7 @@ type Metadata struct {
 // provider is the result of a discovery. Its keys are dropped with it after keyLifetime.
 type provider struct {
 	Metadata
-	keys       *gooidc.RemoteKeySet
+	keys       map[string]*gooidc.RemoteKeySet // by algorithm
 	discovered time.Time
 }
 
@@ -95,7 +98,7 @@ func (v *Issuer) Verify(ctx context.Context, token string) (standard jwt.Claims,
 	if err != nil {
 		return standard, nil, err
 	}
-	if _, err = p.keys.VerifySignature(ctx, token); errors.Unwrap(err) != nil { // only a failed fetch has a cause
+	if _, err = p.keys[parsed.Headers[0].Algorithm].VerifySignature(ctx, token); errors.Unwrap(err) != nil { // only a failed fetch has a cause
 		return standard, nil, fmt.Errorf("could not fetch the issuer's keys: %.500s", err)
 	} else if err != nil || parsed.UnsafeClaimsWithoutVerification(&standard, &all) != nil {
 		return standard, nil, errors.New("the token is not signed by a key of the issuer, or its claims are malformed")
@@ -107,7 +110,7 @@ func (v *Issuer) discover(ctx context.Context) (*provider, error) {
 	if p := v.current.Load(); p != nil && v.now().Sub(p.discovered) < keyLifetime {
 		return p, nil
 	}
-	p := &provider{discovered: v.now()}
+	p := &provider{keys: map[string]*gooidc.RemoteKeySet{}, discovered: v.now()}
 	ctx = gooidc.ClientContext(ctx, &http.Client{Transport: (*limitedTransport)(v), Timeout: Timeout})
 	// The document may be at any URL, so the path that the library appends becomes a fragment, and the issuer is compared here.
 	found, err := gooidc.NewProvider(gooidc.InsecureIssuerURLContext(ctx, v.name), v.discovery+"#")
@@ -122,9 +125,46 @@ func (v *Issuer) discover(ctx context.Context) (*provider, error) {
 	case !SecureURL(p.Keys):
 		return nil, fmt.Errorf("jwks_uri %.200q must use HTTPS", p.Keys)
 	}
-	p.keys = gooidc.NewRemoteKeySet(ctx, p.Keys)
+	for _, algorithm := range algorithms {
+		client := &http.Client{Transport: keyFilter{(*limitedTransport)(v), string(algorithm)}, Timeout: Timeout}
+		p.keys[string(algorithm)] = gooidc.NewRemoteKeySet(gooidc.ClientContext(ctx, client), p.Keys)
+	}
 	v.current.Store(p)
 	return p, nil
+}
+
+// keyFilter reduces a key set to the public keys that may verify the signatures of an algorithm (RFC 7517, sections 4.2 and 4.4).
+// It drops malformed keys too, for which the library would refuse the whole set.
+type keyFilter struct {
+	transport http.RoundTripper
+	algorithm string
+}
+
+func (f keyFilter) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := f.transport.RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	var set struct {
+		Keys []json.RawMessage `json:"keys"`
+	}
+	if err := json.NewDecoder(response.Body).Decode(&set); err != nil {
+		return nil, err
+	}
+	set.Keys = slices.DeleteFunc(set.Keys, func(text json.RawMessage) bool {
+		var key jose.JSONWebKey
+		return key.UnmarshalJSON(text) != nil || !key.IsPublic() || cmp.Or(key.Use, "sig") != "sig" || cmp.Or(key.Algorithm, f.algorithm) != f.algorithm
+	})
+	body, err := json.Marshal(set)
+	if err != nil {
+		return nil, err
+	}
+	return responseOf(body), nil
+}
+
+func responseOf(body []byte) *http.Response {
+	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(bytes.NewReader(body))}
 }
 
 // limitedTransport repeats its result for a URL during fetchInterval. It refuses a redirect, which could lead away from HTTPS.
@@ -147,7 +187,7 @@ func (t *limitedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if d.err != nil {
 		return nil, d.err
 	}
-	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(bytes.NewReader(d.body))}, nil
+	return responseOf(d.body), nil
 }
 
 func (t *limitedTransport) fetch(r *http.Request) ([]byte, error) {

@@ -16,7 +16,7 @@ import (
 
 const mockIssuer = "https://issuer.invalid"
 
-// mockProvider has one key, and answers in memory.
+// mockProvider has one key beside a malformed one, and answers in memory.
 type mockProvider struct {
 	key     jose.JSONWebKey
 	fetches int
@@ -30,7 +30,7 @@ func (p *mockProvider) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, errors.New("no answer")
 	case r.URL.Path == "/keys":
 		p.fetches++
-		answer = jose.JSONWebKeySet{Keys: []jose.JSONWebKey{p.key.Public()}}
+		answer = map[string][]any{"keys": {map[string]string{"kty": "RSA"}, p.key.Public()}}
 	}
 	w := httptest.NewRecorder()
 	err := json.NewEncoder(w).Encode(answer)
@@ -79,4 +79,18 @@ func TestKeyRotation(t *testing.T) {
 		check(0, token, true, 4)
 		check(5*time.Minute, token, false, 4)
 	})
+}
+
+func TestKeyServesOnlyItsUseAndAlgorithm(t *testing.T) {
+	for _, test := range []struct {
+		use, algorithm string
+		valid          bool
+	}{{"", "", true}, {"sig", "EdDSA", true}, {"enc", "", false}, {"enc", "EdDSA", false}, {"sig", "ES256", false}, {"", "RSA-OAEP", false}} {
+		p := &mockProvider{}
+		token := p.rotate(t, "only")
+		p.key.Use, p.key.Algorithm = test.use, test.algorithm
+		if _, _, err := New(mockIssuer, mockIssuer+"/metadata", p, time.Now).Verify(t.Context(), token); (err == nil) != test.valid {
+			t.Errorf("use %q, algorithm %q: %v", test.use, test.algorithm, err)
+		}
+	}
 }
