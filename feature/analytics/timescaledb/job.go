@@ -92,23 +92,29 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 				CASE WHEN isfinite(next_run) THEN next_run END
 			FROM _timescaledb_config.bgw_job j JOIN pg_roles r ON r.oid = owner`)
 		for _, r := range rows {
-			first, _ := r[15].(time.Time)
-			job := ext.Job{ID: r.Int(0), Name: r.Text(1), Owner: r.Text(2), Overlap: ext.OverlapSkip, Retries: int(r.Int(7)), MaxRunning: maxJobs,
-				Schedule: schedule{r[3].(time.Time), first, int(r.Int(4)), r[5].(time.Duration), r.Text(11), r.Bool(12)}, Drifts: r.Bool(12), RetryPeriod: r[13].(time.Duration),
-				Run: func(ctx context.Context, run ext.JobRun) (string, error) {
-					if r.Bool(10) || !r.Bool(14) { // retention does little work, and may wait for hours behind a dump
-						release, err := takeSlot(ctx, h)
-						if err != nil {
-							return "", err
-						}
-						defer release()
-					}
-					return runJob(ctx, h, run, r.Bool(10), ext.Login{Database: database, Role: r.Text(2), Application: r.Text(1)}, safesql.Unchecked(r.Text(9)).String(), r[6].(time.Duration))
-				}}
-			if job.Start = first; first.IsZero() {
-				job.Start = r[3].(time.Time)
+			var (
+				when                         schedule
+				maxRuntime                   time.Duration
+				command                      string
+				scheduled, custom, retention bool
+			)
+			job := ext.Job{Overlap: ext.OverlapSkip, MaxRunning: maxJobs}
+			if err := r.Scan(&job.ID, &job.Name, &job.Owner, &when.start, &when.months, &when.every, &maxRuntime, &job.Retries,
+				&scheduled, &command, &custom, &when.zone, &when.drifts, &job.RetryPeriod, &retention, &when.first); err != nil {
+				return err
 			}
-			if !r.Bool(8) {
+			job.Schedule, job.Drifts, job.Start = when, when.drifts, cmp.Or(when.first, when.start)
+			job.Run = func(ctx context.Context, run ext.JobRun) (string, error) {
+				if custom || !retention { // retention does little work, and may wait for hours behind a dump
+					release, err := takeSlot(ctx, h)
+					if err != nil {
+						return "", err
+					}
+					defer release()
+				}
+				return runJob(ctx, h, run, custom, ext.Login{Database: database, Role: job.Owner, Application: job.Name}, safesql.Unchecked(command).String(), maxRuntime)
+			}
+			if !scheduled {
 				job.Paused = "not scheduled"
 			} else if isRestoring(s) {
 				job.Paused = restoring.Name + " is on"

@@ -33,9 +33,13 @@ func poll(s ext.Session, running map[int64]*outbox.Task) (start []*outbox.Task, 
 		WHERE NOT paused AND installation = $1 ORDER BY row_number() OVER (PARTITION BY w.id ORDER BY due), due`, here)
 	wait = outbox.PollInterval
 	for _, row := range rows {
-		if id, workflow, early := row.Int(0), row.Int(1), row[3].(time.Duration); early > 0 {
+		var id, workflow, concurrency int64
+		var early time.Duration
+		if err := row.Scan(&id, &workflow, &concurrency, &early); err != nil {
+			return nil, 0, err
+		} else if early > 0 {
 			wait = min(wait, early)
-		} else if running[id] == nil && busy[workflow] < row.Int(2) && len(running)+len(start) < maxRunning {
+		} else if running[id] == nil && busy[workflow] < concurrency && len(running)+len(start) < maxRunning {
 			busy[workflow]++
 			start = append(start, &outbox.Task{ID: id, Group: workflow, Run: (&task{host: s.Host(), database: s.Database().Name, id: id}).execute})
 		}

@@ -68,9 +68,13 @@ func list(s ext.Session, name any) (found []*pipeline, err error) {
 	rows, err := s.System(`SELECT id, version, failures, name, position, owner::oid, target::oid, source::oid, error_table::oid, paused, installation,
 		`+currentDefinition+` FROM datapunk_pipeline.pipelines WHERE $1 IS NULL OR name = $1`, name)
 	for _, r := range rows {
-		p := &pipeline{id: r.Int(0), version: r.Int(1), failures: r.Int(2), name: r.Text(3), position: r.Text(4), owner: types.OID(r.Int(5)),
-			target: types.OID(r.Int(6)), source: types.OID(r.Int(7)), errors: types.OID(r.Int(8)), paused: r.Bool(9), restored: r.Text(10) != here}
-		if err := json.Unmarshal([]byte(r.Text(11)), &p.definition); err != nil {
+		var installation, stored string
+		p := &pipeline{}
+		if err := r.Scan(&p.id, &p.version, &p.failures, &p.name, &p.position, &p.owner, &p.target, &p.source, &p.errors, &p.paused, &installation, &stored); err != nil {
+			return nil, err
+		}
+		p.restored = installation != here
+		if err := json.Unmarshal([]byte(stored), &p.definition); err != nil {
 			return nil, pgerr.Newf(pgerr.DataCorrupted, "pipeline \"%s\" has an invalid definition: %v", p.name, err)
 		}
 		found = append(found, p)

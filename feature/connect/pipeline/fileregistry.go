@@ -94,16 +94,18 @@ func readRegistry(s ext.Session, pipeline int64) (*registry, error) {
 	g := &registry{pipeline: pipeline, current: map[string]*entry{}, changed: map[*entry]bool{}}
 	var latest time.Time
 	for _, r := range rows {
-		e := &entry{fileKey: fileKey{r.Text(0), r.Int(1)}, version: fingerprint{r.Int(2), r.Int(3)}, done: r.Bool(5)}
-		if json.Unmarshal([]byte(r.Text(7)), e) != nil || min(e.version.Size, e.Offset, e.Digest.Size) < 0 {
+		e, line, state := &entry{}, int64(0), ""
+		if err := r.Scan(&e.path, &e.generation, &e.version.Size, &e.version.Sum, &line, &e.done, &e.loadedAt, &state); err != nil {
+			return nil, err
+		}
+		if json.Unmarshal([]byte(state), e) != nil || min(e.version.Size, e.Offset, e.Digest.Size) < 0 {
 			return nil, pgerr.Newf(pgerr.DataCorrupted, "the state of a pipeline's file is invalid")
 		}
-		e.loadedAt, _ = r[6].(time.Time)
 		g.settled = g.settled.With(e.Settled)
 		if e.Width.Values > 0 && !e.loadedAt.Before(latest) {
 			g.width, latest = e.Width, e.loadedAt
 		}
-		if e.stored, e.Last, g.generation = e.fileKey, r.Int(4), e.generation; e.Replaced {
+		if e.stored, e.Last, g.generation = e.fileKey, line, e.generation; e.Replaced {
 			g.replaced = append(g.replaced, e)
 		} else {
 			g.current[e.path] = e

@@ -77,18 +77,23 @@ func (p *pipeline) members(s ext.Session) ([]*member, error) {
 		FROM (SELECT source, target, transform, scope FROM datapunk_pipeline.tables WHERE pipeline = $1 UNION ALL SELECT $2::oid::regclass, NULL, NULL, NULL) t
 		LEFT JOIN datapunk_pipeline.table_states s ON s.pipeline = $1 AND s.source = t.source ORDER BY 1`, p.id, p.source)
 	for _, r := range rows {
+		var source, target types.OID
+		var transform, scope, state, diverged string
+		if err := r.Scan(&source, &target, &transform, &scope, &state, &diverged); err != nil {
+			return nil, err
+		}
 		m := all[0]
-		if r[1] != nil {
-			m = p.member(types.OID(r.Int(0)), types.OID(r.Int(1)), r.Text(2), r.Text(3))
+		if target != 0 {
+			m = p.member(source, target, transform, scope)
 			all = append(all, m)
 		}
-		if r[4] == nil {
+		if state == "" {
 			continue
 		}
-		if m.state = (tableState{}); json.Unmarshal([]byte(r.Text(4)), &m.state) != nil {
+		if m.state = (tableState{}); json.Unmarshal([]byte(state), &m.state) != nil {
 			return nil, pgerr.Newf(pgerr.DataCorrupted, "pipeline \"%s\" has an invalid state of a table", p.name)
 		}
-		m.stored, m.diverged = m.state.encode(), r.Text(5)
+		m.stored, m.diverged = m.state.encode(), diverged
 	}
 	return all, err
 }

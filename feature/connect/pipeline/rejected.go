@@ -70,19 +70,24 @@ func rejectedRows(s ext.Session) (list []ext.Problem, err error) {
 	}
 	unreadable := map[types.OID]error{} // so that a lock is waited for once
 	for _, r := range rows {
-		table, rejected := c.Relation(types.OID(r.Int(2))), r.Int(4)
+		var errorTable types.OID
+		var id, rejected int64
+		p := ext.Problem{Kind: "pipeline", State: "has rejected rows", Hint: "Remove the cause and call datapunk.retry_errors, or delete the rows from the error table."}
+		if err := r.Scan(&p.Name, &p.Owner, &errorTable, &id, &rejected); err != nil {
+			return nil, err
+		}
+		table := c.Relation(errorTable)
 		if table == nil {
 			continue
 		}
 		var found bool
 		if unreadable[table.OID] == nil {
 			unreadable[table.OID] = s.Try(func() (err error) {
-				found, err = hasRejected(s, c, table, r.Text(0), r.Int(3), rejected)
+				found, err = hasRejected(s, c, table, p.Name, id, rejected)
 				return err
 			})
 		}
-		p := ext.Problem{Kind: "pipeline", Name: r.Text(0), Owner: types.OID(r.Int(1)), State: "has rejected rows",
-			Detail: "they are in " + ext.QualifiedName(c, table), Hint: "Remove the cause and call datapunk.retry_errors, or delete the rows from the error table."}
+		p.Detail = "they are in " + ext.QualifiedName(c, table)
 		if failure := unreadable[table.OID]; failure != nil {
 			found, p.State, p.Detail = rejected > 0, "may have rejected rows", "its error table could not be read: "+ext.ErrorText(failure)
 		}

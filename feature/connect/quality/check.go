@@ -158,11 +158,15 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 	err = ext.WithSession(ctx, h, ext.Login{Database: database, Application: "quality check launcher"}, func(s ext.Session) error {
 		rows, err := s.System("SELECT id, name, rolname, schedule FROM datapunk_quality.checks JOIN pg_roles r ON r.oid = owner WHERE schedule IS NOT NULL")
 		for _, r := range rows {
-			login := ext.Login{Database: database, Role: r.Text(2), Application: "quality check"}
-			jobs = append(jobs, ext.Job{ID: r.Int(0), Name: r.Text(1), Owner: r.Text(2), Schedule: ext.Every(r[3].(time.Duration)), Overlap: ext.OverlapSkip,
+			id, name, every := int64(0), "", time.Duration(0)
+			login := ext.Login{Database: database, Application: "quality check"}
+			if err := r.Scan(&id, &name, &login.Role, &every); err != nil {
+				return err
+			}
+			jobs = append(jobs, ext.Job{ID: id, Name: name, Owner: login.Role, Schedule: ext.Every(every), Overlap: ext.OverlapSkip,
 				Run: func(ctx context.Context, _ ext.JobRun) (status string, err error) {
 					err = ext.WithSession(ctx, h, login, func(s ext.Session) error {
-						result, err := runCheck(s, r[1:2])
+						result, err := runCheck(s, ext.Row{name})
 						status, _ = result.(string)
 						return err
 					})

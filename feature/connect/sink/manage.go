@@ -40,10 +40,12 @@ func list(s ext.Session, condition string, args ...any) (found []*sink, err erro
 	rows, err := s.System(`SELECT id, version, failures, position, name, url, server, format, slot, owner::oid, source::oid, schedule, paused,
 		installation, needs_snapshot, expired, round_end, resync::bigint FROM datapunk_sink.sinks k WHERE `+condition, args...)
 	for _, r := range rows {
-		found = append(found, &sink{id: r.Int(0), version: r.Int(1), failures: r.Int(2), position: r.Int(3), name: r.Text(4), url: r.Text(5),
-			server: r.Text(6), format: r.Text(7), slot: r.Text(8), owner: types.OID(r.Int(9)), source: types.OID(r.Int(10)),
-			schedule: r[11].(time.Duration), paused: r.Bool(12), restored: r.Text(13) != here, needsSnapshot: r.Bool(14),
-			expired: r.Int(15), roundEnd: r.Int(16), resync: resync(r.Int(17))})
+		k, installation := &sink{}, ""
+		if err := r.Scan(&k.id, &k.version, &k.failures, &k.position, &k.name, &k.url, &k.server, &k.format, &k.slot, &k.owner, &k.source, &k.schedule, &k.paused,
+			&installation, &k.needsSnapshot, &k.expired, &k.roundEnd, &k.resync); err != nil {
+			return nil, err
+		}
+		k.restored, found = installation != here, append(found, k)
 	}
 	return found, err
 }

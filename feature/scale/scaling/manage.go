@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"datapunk/ext"
-	"datapunk/types"
 )
 
 // queryPolicy runs a query whose parameter is the installation, so that a copy of the database has no policy.
@@ -28,13 +27,12 @@ func readPolicy(s ext.Session) (*policy, error) {
 	if len(rows) == 0 {
 		return nil, err
 	}
-	r := rows[0]
-	p := policyOf(r[2:])
-	p.id, p.owner, p.desired, p.notified, p.neededAt = r.Int(0), types.OID(r.Int(1)), r.Int(9), r.Int(10), valueOr(r[11], time.Time{})
-	return p, nil
+	p := &policy{}
+	return p, rows[0].Scan(&p.id, &p.owner, &p.minNodes, &p.maxNodes, &p.target, &p.leadTime, &p.scaleDownAfter, &p.schedule, &p.webhook,
+		&p.desired, &p.notified, &p.neededAt)
 }
 
-// policyOf takes values in the order of enable_scaling's parameters.
+// policyOf takes the arguments of enable_scaling.
 func policyOf(r ext.Row) *policy {
 	return &policy{minNodes: r.Int(0), maxNodes: r.Int(1), target: valueOr(r[2], 0.6), leadTime: valueOr(r[3], 30*time.Minute),
 		scaleDownAfter: valueOr(r[4], 30*time.Minute), schedule: valueOr(r[5], time.Minute), webhook: r.Text(6)}

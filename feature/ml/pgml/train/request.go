@@ -99,8 +99,16 @@ func findProject(s ext.Session, name string, task model.Task) (*registry.Project
 func (r *request) reuseLastSnapshot(s ext.Session) error {
 	rows, err := s.System(`SELECT relation_name, y_column_name[1], test_size, test_sampling, analysis ->> 'preprocess', analysis ->> 'table', (analysis ->> 'seed')::bigint
 		FROM pgml.snapshots WHERE project_id = $1 AND analysis ->> 'role' = $2 ORDER BY id DESC LIMIT 1`, r.project.ID, s.User().Name)
+	var last struct {
+		relation, label, method, preprocess, copied string
+		size                                        float64
+	}
 	if len(rows) > 0 {
-		r.sampling.Seed = uint64(rows[0].Int(6))
+		var seed int64 // may be negative
+		if err := rows[0].Scan(&last.relation, &last.label, &last.size, &last.method, &last.preprocess, &last.copied, &seed); err != nil {
+			return err
+		}
+		r.sampling.Seed = uint64(seed)
 	}
 	if r.relation != "" {
 		return err
@@ -108,16 +116,15 @@ func (r *request) reuseLastSnapshot(s ext.Session) error {
 	if len(rows) == 0 {
 		return cmp.Or[error](err, invalid("a role's first training of project %q needs relation_name", r.project.Name))
 	}
-	last := rows[0]
-	r.relation, r.label, r.copied = last.Text(0), cmp.Or(r.label, last.Text(1)), safesql.Unchecked(last.Text(5)).String()
+	r.relation, r.label, r.copied = last.relation, cmp.Or(r.label, last.label), safesql.Unchecked(last.copied).String()
 	if r.sampling.Size == defaultTestSize {
-		r.sampling.Size = last[2].(float64)
+		r.sampling.Size = last.size
 	}
 	if r.sampling.Method == defaultSampling {
-		r.sampling.Method = last.Text(3)
+		r.sampling.Method = last.method
 	}
 	if r.preprocess == "{}" {
-		r.preprocess = cmp.Or(last.Text(4), "{}")
+		r.preprocess = cmp.Or(last.preprocess, "{}")
 	}
 	return nil
 }
