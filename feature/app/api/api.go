@@ -57,7 +57,7 @@ var functions = []ext.BuiltinFunction{
 		Parameters: []ext.Parameter{
 			{Name: "secret", Type: types.Text, Required: true, Comment: "At least 32 bytes for HMAC, a JSON Web Key or Key Set, or empty to accept no token."},
 			{Name: "audience", Type: types.Text, Comment: "What the claim `aud` has to contain."}}},
-	{OID: 15066, Name: "sign_jwt", Impl: ext.Function(signToken), Returns: types.Text, Comment: "Returns a token for the data API, signed with the signing key, or else the HMAC secret.",
+	{OID: 15066, Name: "sign_jwt", Impl: ext.CalendarFunction(signToken), Returns: types.Text, Comment: "Returns a token for the data API, signed with the signing key, or else the HMAC secret.",
 		Parameters: []ext.Parameter{
 			{Name: "claims", Type: types.JSONB, Required: true, Comment: "An object with a `role` of which the caller is a member."},
 			{Name: "lifetime", Type: types.IntervalType, Comment: "One hour by default, unless there is a claim `exp`."}}},

@@ -138,6 +138,23 @@ func TestKeys(t *testing.T) {
 	c.Await("SELECT sum(requests) FROM datapunk_api.usage", "28")
 }
 
+func TestLifetimesFollowTheCalendar(t *testing.T) {
+	testsize.Slow(t)
+	c := start(t)
+	want := func(end, from string) {
+		t.Helper()
+		c.Want("SELECT "+end+" - now() BETWEEN '364 days' AND '367 days' FROM "+from, "t")
+	}
+	c.Run("SELECT datapunk.create_api_key('year', 'anon', expires => '1 year'), datapunk.create_api_key('app', 'anon'), datapunk.rotate_signing_key()")
+	c.Run("SELECT datapunk.rotate_api_key('app', '1 year'), datapunk.rotate_signing_key('1 year')")
+	want("max(expires)", "datapunk.api_keys")
+	want("max(previous_expires)", "datapunk.api_keys")
+	want("max(expires)", "datapunk.signing_keys")
+	token, err := jose.ParseSigned(c.Run(`SELECT datapunk.sign_jwt('{"role": "member"}', '1 year')`), []jose.SignatureAlgorithm{jose.ES256})
+	nodetest.Must(t, err)
+	want("to_timestamp(exp)", "json_to_record('"+string(token.UnsafePayloadWithoutVerification())+"') AS claims (exp bigint)")
+}
+
 func TestTokens(t *testing.T) {
 	testsize.Slow(t)
 	c := start(t)

@@ -219,7 +219,7 @@ func signToken(s ext.Session, args ext.Row) (any, error) {
 		return nil, err
 	}
 	rows, err := s.System(`SELECT jsonb_strip_nulls(jsonb_build_object('iat', t, 'exp', t + 3600, 'aud', nullif($3, ''))) || $1::jsonb ||
-		jsonb_strip_nulls(jsonb_build_object('exp', t + extract(epoch FROM $2::interval)::bigint))
+		jsonb_strip_nulls(jsonb_build_object('exp', extract(epoch FROM to_timestamp(t) + $2::interval)::bigint))
 		FROM floor(extract(epoch FROM clock_timestamp())) t`, args[0], asText(args[1]), options.Audience)
 	if err != nil {
 		return nil, err

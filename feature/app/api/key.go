@@ -37,12 +37,12 @@ func newKey(s ext.Session) (text string, hash []byte) {
 func createKey(s ext.Session, args ext.Row) (any, error) {
 	name := args.Text(0)
 	role, err := delegatedRole(s, args.Text(1))
-	switch lifetime, limited := args[3].(time.Duration); {
+	switch lifetime, limited := args[3].(ext.Interval); {
 	case err != nil:
 		return nil, err
 	case name == "" || len(name) > 200:
 		return nil, pgerr.New(pgerr.InvalidParameterValue, "the name of an API key must have 1 to 200 bytes")
-	case args[2] != nil && args.Int(2) <= 0, limited && lifetime <= 0:
+	case args[2] != nil && args.Int(2) <= 0, limited && lifetime.Duration(30) <= 0:
 		return nil, pgerr.New(pgerr.InvalidParameterValue, "qps and expires must be positive")
 	}
 	text, hash := newKey(s)
@@ -98,11 +98,11 @@ func rotateKey(s ext.Session, args ext.Row) (any, error) {
 	if err := lockKey(s, args.Text(0)); err != nil {
 		return nil, err
 	}
-	grace, _ := args[1].(time.Duration)
+	grace, _ := args[1].(ext.Interval)
 	return replaceKey(s, args.Text(0), grace)
 }
 
-// replaceKey keeps the previous key valid for a grace period, which is a duration, or nil for its whole lifetime.
+// replaceKey keeps the previous key valid for a grace period, which is an interval, or nil for its whole lifetime.
 func replaceKey(s ext.Session, name string, grace any) (any, error) {
 	if err := pruneIssuers(s); err != nil {
 		return nil, err

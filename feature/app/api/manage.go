@@ -15,7 +15,7 @@ import (
 
 // changing makes the kernel of a function that changes the configuration.
 func changing(run func(ext.Session, ext.Row) (any, error)) function.Impl {
-	return ext.Function(func(s ext.Session, args ext.Row) (any, error) {
+	return ext.CalendarFunction(func(s ext.Session, args ext.Row) (any, error) {
 		if err := s.Install(extension); err != nil {
 			return nil, err
 		}

@@ -16,6 +16,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
+	"datapunk/types/datetime"
 )
 
 const (
@@ -134,23 +135,27 @@ func renewCopiedSigningKey(s ext.Session) error {
 }
 
 func rotateSigningKey(s ext.Session, args ext.Row) (any, error) {
-	grace, given := args[0].(time.Duration)
+	grace, given := args[0].(ext.Interval)
 	switch {
 	case !s.Superuser():
 		return nil, pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to configure the data API")
-	case grace < 0:
+	case grace.Duration(30) < 0:
 		return nil, pgerr.New(pgerr.InvalidParameterValue, "grace must not be negative")
 	case !given:
-		grace = defaultGrace
+		grace.Micros = defaultGrace.Microseconds()
 	}
 	keys, now, err := lockSigningKeys(s)
+	if err != nil {
+		return nil, err
+	}
+	end, err := datetime.TimestampOf(now).Add(datetime.Interval(grace))
 	if err != nil {
 		return nil, err
 	}
 	algorithm := string(jose.ES256)
 	if len(keys) > 0 {
 		previous := &keys[len(keys)-1]
-		if algorithm, previous.Expires = previous.Algorithm, now.Add(grace); previous.Key != nil {
+		if algorithm, previous.Expires = previous.Algorithm, end.GoTime(); previous.Key != nil {
 			previous.Key = new(previous.Key.Public())
 		}
 	}

@@ -72,6 +72,10 @@ func valueOr[T any](value any, fallback T) T {
 	return fallback
 }
 
+func durationOr(value any, fallback time.Duration) time.Duration {
+	return valueOr(value, ext.Interval{Micros: fallback.Microseconds()}).Duration(30)
+}
+
 func checkName(name string) error {
 	if name == "" || len(name) > 200 {
 		return invalid("a name must have 1 to 200 bytes")
@@ -144,7 +148,7 @@ func (a action) check(s ext.Session) error {
 
 func addStep(s ext.Session, id int64, args ext.Row) (any, error) {
 	name, a, forEach, onlyIf := args.Text(1), action{args.Text(2), args.Text(3), args.Text(4)}, args[7], args[8]
-	sleep, retries, delay, timeout := valueOr[time.Duration](args[5], 0), valueOr[int64](args[9], 2), valueOr(args[10], time.Second), valueOr(args[11], 5*time.Minute)
+	sleep, retries, delay, timeout := durationOr(args[5], 0), valueOr[int64](args[9], 2), durationOr(args[10], time.Second), durationOr(args[11], 5*time.Minute)
 	switch err := cmp.Or(checkName(name), a.check(s)); {
 	case err != nil:
 		return nil, err
@@ -152,6 +156,8 @@ func addStep(s ext.Session, id int64, args ext.Row) (any, error) {
 		return nil, pgerr.Newf(pgerr.ReservedName, "step name %q is reserved", name)
 	case a == action{} && args[5] == nil:
 		return nil, invalid("a step needs sql, url, request or sleep")
+	case valueOr(args[5], ext.Interval{}).Months != 0:
+		return nil, pgerr.Unsupported("a sleep of months or years").WithHint("Give it in days.")
 	case sleep < 0 || delay < 0 || timeout <= 0 || retries < 0 || retries > 1000:
 		return nil, invalid("sleep and retry_delay must not be negative, timeout must be positive, and retries between 0 and 1000")
 	}
@@ -167,7 +173,11 @@ func addStep(s ext.Session, id int64, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	switch after, missing, position, taken := rows[0][0], rows[0][1], rows[0].Int(2), rows[0].Bool(3); {
+	var after, missing any
+	position, taken := int64(0), false
+	switch err := rows[0].Scan(&after, &missing, &position, &taken); {
+	case err != nil:
+		return nil, err
 	case missing != nil:
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "step %q does not exist", missing).WithHint("Add a step before those that follow it.")
 	case taken:

@@ -47,7 +47,7 @@ var functions = []ext.BuiltinFunction{
 			{Name: "schedule", Type: types.IntervalType, Comment: "Starts a run at this interval, unless one is under way."},
 			{Name: "concurrency", Type: types.Int4, Comment: "How many of its tasks run at once; 4 by default."},
 			{Name: "replace", Type: types.BoolType, Comment: "Redefines an existing workflow. Its runs keep their steps."}}},
-	{OID: 15125, Name: "add_step", Grantee: ext.Public, Impl: ext.Function(onWorkflow(addStep)), Comment: "Adds a step to a workflow.",
+	{OID: 15125, Name: "add_step", Grantee: ext.Public, Impl: ext.CalendarFunction(onWorkflow(addStep)), Comment: "Adds a step to a workflow.",
 		Parameters: []ext.Parameter{
 			{Name: "workflow", Type: types.Text, Required: true, Comment: "The workflow."},
 			{Name: "name", Type: types.Text, Required: true, Comment: "The step."},

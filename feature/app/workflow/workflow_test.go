@@ -31,6 +31,7 @@ func testGraph(t *testing.T) {
 		SELECT datapunk.add_step('w', 'report', 'SELECT 1/0', after => '{audit}');
 		SELECT datapunk.add_step('w', 'join', $$SELECT $1 - 'run'$$, after => '{square,report}')`)
 	n.Fails("SELECT datapunk.create_workflow('monthly', '1 month')", "0A000")
+	n.Fails("SELECT datapunk.create_workflow('renewal'); SELECT datapunk.add_step('renewal', 'wait', sleep => '1 year')", "a sleep of months")
 	n.Run("BEGIN; SELECT datapunk.start_workflow('w', '7'); ROLLBACK")
 	for input, squares := range map[string]string{"0": "[]", "6": "[1, 4, 9, 16, 25, 36]"} {
 		start := fmt.Sprintf("SELECT datapunk.start_workflow('w', '%s', key => '%[1]s')", input)

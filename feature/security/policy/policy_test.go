@@ -37,6 +37,8 @@ func testGrantByTag(t *testing.T) {
 	bob.Want("SELECT privilege, source, via FROM datapunk.effective_privileges() WHERE column_name = 'email'", "SELECT|tag pii|bob > helpdesk")
 	bob.Fails("SELECT datapunk.effective_privileges('postgres')", "42501")
 
+	n.Run("SELECT datapunk.grant_by_tag('pii', 'helpdesk', expires => '1 year')")
+	n.Want("SELECT expires - now() BETWEEN '364 days' AND '367 days' FROM datapunk.tag_policies", "t")
 	n.Run("SELECT datapunk.grant_by_tag('pii', 'helpdesk', expires => '200 ms')")
 	_, _ = bob.Try("EXECUTE p") // caches the plan, unless the grant has already ended
 	n.Await("SELECT count(*) FROM datapunk.tag_policies", "0")

@@ -18,6 +18,7 @@ import (
 	"datapunk/feature/security/anon"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
+	"datapunk/types/datetime"
 )
 
 const (
@@ -35,7 +36,7 @@ var tagFunctions = []ext.BuiltinFunction{
 	{OID: 15250, Name: "create_masking_policy", Impl: ext.Function(createMask), Comment: "Masks the columns that have a tag, or replaces their mask.",
 		Parameters: []ext.Parameter{tagParameter, required("expression", "In which col is the column.")}},
 	{OID: 15251, Name: "drop_masking_policy", Impl: ext.Function(dropMask), Comment: "Removes the mask of a tag.", Parameters: []ext.Parameter{tagParameter}},
-	{OID: 15252, Name: "grant_by_tag", Impl: ext.Function(grant), Comment: "Grants privileges, by default SELECT, on the tables and columns that have a tag.",
+	{OID: 15252, Name: "grant_by_tag", Impl: ext.CalendarFunction(grant), Comment: "Grants privileges, by default SELECT, on the tables and columns that have a tag.",
 		Parameters: []ext.Parameter{tagParameter, granteeParameter, privilegeParameter, {Name: "expires", Type: types.IntervalType, Comment: "From now; by default never."}}},
 	{OID: 15253, Name: "revoke_by_tag", Impl: ext.Function(revoke), Comment: "Revokes privileges that were granted by tag, by default all.",
 		Parameters: []ext.Parameter{tagParameter, granteeParameter, privilegeParameter}},
@@ -198,10 +199,14 @@ func (e *editor) revoke(role, list string) (to *desc.Role, set desc.Privilege, e
 
 func grant(s ext.Session, args ext.Row) (any, error) {
 	var expires time.Time
-	if after, given := args[3].(time.Duration); given && after <= 0 {
+	if after, given := args[3].(ext.Interval); given && after.Duration(30) <= 0 {
 		return nil, invalid("expires must be positive")
 	} else if given {
-		expires = s.Host().Now().Add(after).UTC()
+		end, err := datetime.TimestampOf(s.Host().Now()).Add(datetime.Interval(after))
+		if err != nil {
+			return nil, err
+		}
+		expires = end.GoTime().UTC()
 	}
 	return nil, edit(s, args.Text(0), func(e *editor) error {
 		to, set, err := e.revoke(args.Text(1), cmp.Or(args.Text(2), "SELECT"))
