@@ -135,7 +135,7 @@ func TestFormat5(t *testing.T) {
 		"INSERT INTO account SELECT g, 'n' || g FROM generate_series(1, 100) g; INSERT INTO event SELECT name, id FROM account",
 		"DELETE FROM account WHERE id > 90",
 	}, [][2]string{
-		{"SELECT pg_read_file('FORMAT') || pg_read_file('groups/2/FORMAT')", "datapunk kv 5\ndatapunk kv 5\n"},
+		{"SELECT pg_read_file('groups/2/FORMAT')", "datapunk kv 5\n"}, // the migration of citus raises that of the main directory
 		{"SELECT count(*) || ' ' || sum(n) FROM account JOIN event USING (name)", "90 4095"},
 		{"WITH i AS (INSERT INTO account SELECT g FROM generate_series(1, 91) g ON CONFLICT DO NOTHING RETURNING id) SELECT sum(id)::text FROM i", "91"},
 		{"WITH i AS (INSERT INTO account SELECT -n, name FROM event ON CONFLICT DO NOTHING RETURNING id) SELECT count(*)::text FROM i", "10"},

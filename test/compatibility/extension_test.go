@@ -75,6 +75,14 @@ func TestExtensionsOfOldReleases(t *testing.T) {
 		}
 		compareWithNew(t, n)
 	})
+	for _, fixture := range []string{"format-5", "format-9"} { // builds between releases made them
+		t.Run("citus of "+fixture, func(t *testing.T) {
+			nodetest.Need(t, "tar")
+			dir := t.TempDir()
+			nodetest.Must(t, exec.Command("tar", "-xzf", "../../server/node/testdata/"+fixture+".tar.gz", "-C", dir).Run())
+			compareWithNew(t, nodetest.StartIn(t, dir))
+		})
+	}
 	t.Run("timescaledb of 0.3", func(t *testing.T) {
 		script, err := os.ReadFile("../../feature/analytics/timescaledb/testdata/release-0.3.sql")
 		nodetest.Must(t, err)

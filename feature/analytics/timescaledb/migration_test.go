@@ -2,6 +2,7 @@ package timescaledb
 
 import (
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -47,8 +48,6 @@ func TestMigration(t *testing.T) {
 	c.Want(mayCompress, "t", "f")
 	c.Want(`SELECT r, count(*) FROM unnest('{alice,bob}'::name[]) r, pg_proc
 		WHERE proname = 'add_retention_policy' AND pronamespace = 'public'::regnamespace AND has_function_privilege(r, oid, 'EXECUTE') GROUP BY r`, "alice|5")
-	c.Want("SELECT proname FROM pg_proc WHERE pronamespace = '_timescaledb_functions'::regnamespace AND proname = ANY ('{"+
-		strings.Join(obsoleteRoutines, ",")+"}') ORDER BY 1", "add_retention_policy", "compress_chunk")
 	c.Run("INSERT INTO sale VALUES ('2024-02-01', 1); TABLE retain; SELECT squeeze('sale_p20240201')")
 	c.Want("SELECT compressed_rows FROM datapunk.compression('sale_p20240201')", "1")
 	t.Run("restored", func(t *testing.T) {
@@ -82,14 +81,38 @@ func TestFailingMigration(t *testing.T) {
 	})
 }
 
-// The dump of release 0.5 has the privileges of routines that no longer exist.
-func TestRestoreGrantOnObsoleteRoutine(t *testing.T) {
+// The dump has views that call every function which a migration has moved or renamed, and privileges on routines that no longer exist.
+func TestRestoreCallsOfEarlierSignatures(t *testing.T) {
+	testsize.Slow(t)
+	nodetest.Need(t, "psql")
+	n := nodetest.Start(t)
+	if out, err := exec.Command("psql", "-Xq", "-v", "ON_ERROR_STOP=1", "-f", "testdata/dump-0.5.sql", n.URL("postgres", "postgres")).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	c := n.As("postgres")
+	c.Run("TABLE hashed; TABLE hashed_by_name; TABLE retain; TABLE compress; TABLE refresh")
+	c.Want("SELECT num_dimensions FROM timescaledb_information.hypertables WHERE hypertable_name IN ('a', 'b')", "2", "2")
+	c.Want("SELECT count(squeeze(c)) FROM show_chunks('sale', older_than => timestamp '2024-01-02') c", "1")
+	c.Want("TABLE compressed", "1")
+	c.Want("SELECT sum(compressed_rows) FROM show_chunks('sale') c, datapunk.compression(c)", "2")
+	c.Run("TABLE refreshed; TABLE unrefresh")
+	c.Want(sums, "1 2")
+	c.Want("TABLE altered", "7|f")
+	c.Want("SELECT proc_name, application_name = 'renamed' FROM timescaledb_information.jobs ORDER BY 1", "policy_compression|f", "policy_retention|t")
+}
+
+// Dumps of 0.3 and 0.4 have privileges on signatures that have changed since.
+func TestRestoreGrantOnEarlierSignature(t *testing.T) {
 	testsize.Slow(t)
 	_, c := start(t)
-	const revoke = "REVOKE ALL ON FUNCTION _timescaledb_functions.compress_chunk(uncompressed_chunk regclass, if_not_compressed boolean) FROM PUBLIC"
-	c.Fails(revoke, "42883")
+	const retain = "FUNCTION public.add_retention_policy(regclass, interval, boolean, interval, timestamptz, text)"
+	c.Fails("GRANT ALL ON "+retain+" TO alice", "42883")
 	c.Run("SET check_function_bodies = off")
-	c.Run(revoke)
+	c.Run("REVOKE ALL ON " + retain + " FROM PUBLIC; GRANT ALL ON " + retain + " TO alice")
+	c.Want(`SELECT r, count(*) FROM unnest('{alice,bob}'::name[]) r, pg_proc
+		WHERE proname = 'add_retention_policy' AND pronamespace = 'public'::regnamespace AND has_function_privilege(r, oid, 'EXECUTE') GROUP BY r`, "alice|5")
+	c.Run("GRANT ALL ON FUNCTION _timescaledb_functions.policy_compression(int, jsonb) TO alice")
+	c.Fails("GRANT ALL ON FUNCTION pg_catalog.compress_chunk(regclass, boolean) TO alice", "42883")
 }
 
 // Releases before 0.6 and their dumps have the value "always", or none.

@@ -1042,6 +1042,36 @@ BEGIN
   EXECUTE format('CREATE VIEW timescaledb_information.stat_chunk_activity AS SELECT %s FROM _timescaledb_functions.refuse(true, %L) OFFSET 0', columns, 'stat_chunk_activity');
 END $$;
 
+-- Earlier signatures. Migrations moved or renamed them while users' views and SQL-standard bodies were bound to them, so dumps have these names.
+
+CREATE FUNCTION _timescaledb_functions.add_dimension(hypertable regclass, dimension _timescaledb_functions.dimension_info, if_not_exists bool = false) RETURNS void
+LANGUAGE sql AS $$ SELECT @extschema@.add_dimension($1, $2, $3) $$;
+CREATE FUNCTION _timescaledb_functions.add_dimension(hypertable regclass, column_name name, number_partitions int = NULL, chunk_time_interval anyelement = NULL::bigint,
+  partitioning_func regproc = NULL, if_not_exists bool = false) RETURNS void LANGUAGE sql AS $$ SELECT @extschema@.add_dimension($1, $2, $3, $4, $5, $6) $$;
+CREATE FUNCTION _timescaledb_functions.compress_chunk(uncompressed_chunk regclass, if_not_compressed bool = true) RETURNS regclass
+LANGUAGE sql AS $$ SELECT @extschema@.compress_chunk($1, $2) $$;
+CREATE FUNCTION _timescaledb_functions.add_retention_policy(relation regclass, drop_after interval, if_not_exists bool = false, schedule_interval interval = NULL,
+  initial_start timestamptz = NULL, timezone text = NULL) RETURNS int LANGUAGE sql AS $$ SELECT @extschema@.add_retention_policy($1, $2, $3, $4, $5, $6) $$;
+CREATE FUNCTION _timescaledb_functions.add_compression_policy(hypertable regclass, compress_after interval, if_not_exists bool = false, schedule_interval interval = NULL,
+  initial_start timestamptz = NULL, timezone text = NULL) RETURNS int LANGUAGE sql AS $$ SELECT @extschema@.add_compression_policy($1, $2, $3, $4, $5, $6) $$;
+CREATE FUNCTION _timescaledb_functions.add_continuous_aggregate_policy(continuous_aggregate regclass, start_offset anycompatible, end_offset anycompatible,
+  schedule_interval interval, if_not_exists bool = false, initial_start timestamptz = NULL, timezone text = NULL) RETURNS int
+LANGUAGE sql AS $$ SELECT @extschema@.add_continuous_aggregate_policy($1, $2, $3, $4, $5, $6, $7) $$;
+CREATE FUNCTION _timescaledb_functions.remove_continuous_aggregate_policy(continuous_aggregate regclass, if_exists bool = false) RETURNS void
+LANGUAGE sql AS $$ SELECT @extschema@.remove_continuous_aggregate_policy($1, $2) $$;
+CREATE FUNCTION _timescaledb_functions.alter_job(job_id int, schedule_interval interval = NULL, max_runtime interval = NULL, max_retries int = NULL, retry_period interval = NULL,
+  scheduled bool = NULL, config jsonb = NULL, next_start timestamptz = NULL, if_exists bool = false, initial_start timestamptz = NULL, job_name text = NULL)
+RETURNS TABLE (job_id int, schedule_interval interval, max_runtime interval, max_retries int, scheduled bool, config jsonb) LANGUAGE sql AS $$
+  SELECT j.job_id, j.schedule_interval, j.max_runtime, j.max_retries, j.scheduled, j.config
+  FROM @extschema@.alter_job($1, $2, $3, $4, $5, $6, $7, $8, $9, initial_start => $10, job_name => $11) j $$;
+CREATE FUNCTION _timescaledb_functions.compress_old_chunks(job_id int, config jsonb) RETURNS bigint LANGUAGE sql AS $$
+  SELECT count(@extschema@.compress_chunk(chunk::regclass)) FROM _timescaledb_functions.chunk_ranges((_timescaledb_functions.job($1)).relation)
+  WHERE NOT is_compressed AND chunk::regclass IN (SELECT unnest(_timescaledb_functions.policy_chunks($1, $2))) $$;
+CREATE FUNCTION _timescaledb_functions.refresh_in_one_batch(job_id int, config jsonb) RETURNS void LANGUAGE plpgsql SET timescaledb_job.may_commit = off AS $$
+BEGIN
+  CALL _timescaledb_functions.policy_refresh_continuous_aggregate(job_id, config);
+END $$;
+
 -- END DEFINITIONS
 
 CREATE AGGREGATE @extschema@.first(anyelement, "any") (SFUNC = _timescaledb_functions.first_sfunc, STYPE = internal,

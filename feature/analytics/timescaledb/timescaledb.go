@@ -7,7 +7,6 @@ package timescaledb
 import (
 	"embed"
 	"fmt"
-	"strings"
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
@@ -34,11 +33,6 @@ var thirdMigration string
 //go:embed migration/4.sql
 var fourthMigration string
 
-// obsoleteRoutines are the names in internalSchema that fourthMigration drops.
-var obsoleteRoutines = []string{"add_columnstore_policy", "add_compression_policy", "add_continuous_aggregate_policy", "add_dimension",
-	"add_retention_policy", "alter_job", "compress_chunk", "compress_old_chunks", "convert_to_columnstore", "has_new_defaults",
-	"refresh_continuous_aggregate", "refresh_in_one_batch", "remove_continuous_aggregate_policy"}
-
 // Applications such as Zabbix read it to learn whether compression is available.
 var license = ext.Setting{Name: "timescaledb.license", Kind: "string", Default: "timescale", Context: "internal",
 	About: "Names the edition of TimescaleDB whose functions are available. It says nothing about Datapunk's license."}
@@ -46,7 +40,7 @@ var license = ext.Setting{Name: "timescaledb.license", Kind: "string", Default: 
 func init() {
 	bind.RegisterGroupRewrite(gapfillSymbol, rewriteGapfill)
 	ext.Register(ext.Extension{Name: extension, Files: files, Kinds: objectKinds, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
-		Migrations:      []string{firstMigration, secondMigration, thirdMigration, strings.Replace(fourthMigration, "@obsolete@", strings.Join(obsoleteRoutines, ","), 1)},
+		Migrations:      []string{firstMigration, secondMigration, thirdMigration, fourthMigration},
 		ScriptIsCurrent: true, RequiredMigrations: 3,
 		Settings: []ext.Setting{license, maxRestoreSize, restoring, followDeletions, defaultInterval}, CheckSetting: checkSetting, Health: health, Start: newJobSlots, Utility: utilityHook})
 }

@@ -24,8 +24,27 @@ const everydayMigration = `-- APPLY DEFINITIONS
 GRANT SELECT ON pg_dist_shard_placement, citus_stat_activity, citus_dist_stat_activity, citus_locks, citus_lock_waits, time_partitions,
   citus_internal.partition_bounds TO PUBLIC;`
 
+// earlyBuildsMigration completes the installations of builds before releases 0.3 and 0.4. The earliest lack the internal schema.
+// It leaves the privileges of all others alone.
+const earlyBuildsMigration = `DO $$
+BEGIN
+  IF pg_catalog.set_config('citus_migration.new_schema', (pg_catalog.to_regnamespace('citus_internal') IS NULL)::text, true)::bool THEN
+    CREATE SCHEMA citus_internal;
+    GRANT USAGE ON SCHEMA citus_internal TO PUBLIC;
+  END IF;
+END $$;
+-- APPLY DEFINITIONS
+DO $$
+BEGIN
+  IF pg_catalog.current_setting('citus_migration.new_schema')::bool THEN
+    REVOKE ALL ON FUNCTION citus_internal.planned_moves, citus_internal.rebalance FROM PUBLIC;
+    GRANT EXECUTE ON FUNCTION citus_internal.planned_moves TO pg_read_all_stats;
+    GRANT SELECT ON citus_internal.shards, pg_dist_partition, pg_dist_shard, pg_dist_placement, pg_dist_node, pg_dist_colocation, citus_tables, citus_shards TO PUBLIC;
+  END IF;
+END $$;`
+
 func init() {
-	ext.Register(ext.Extension{Name: distribution.Extension, Files: files, Migrations: []string{everydayMigration}, ScriptIsCurrent: true,
+	ext.Register(ext.Extension{Name: distribution.Extension, Files: files, Migrations: []string{everydayMigration, earlyBuildsMigration}, ScriptIsCurrent: true,
 		Symbol: symbol, DDL: afterDDL, Settings: []ext.Setting{
 			{Name: shardCountSetting, Kind: "integer", Default: strconv.Itoa(distribution.DefaultShards), Min: 1, Max: placement.Buckets,
 				About: "Sets the number of shards of a new distributed table."},

@@ -1,7 +1,7 @@
 -- Windowed aggregates, compression, integer time and the hash dimension.
 SELECT pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
 
--- These get other signatures, which take over their privileges in migration 3. Migration 4 drops them.
+-- These get other signatures, which take over their privileges in migration 3. The script keeps the functions as wrappers.
 ALTER FUNCTION @extschema@.add_dimension(regclass, _timescaledb_functions.dimension_info, bool) SET SCHEMA _timescaledb_functions;
 ALTER FUNCTION @extschema@.add_dimension(regclass, name, int, anyelement, regproc, bool) SET SCHEMA _timescaledb_functions;
 ALTER FUNCTION @extschema@.compress_chunk(regclass, bool) SET SCHEMA _timescaledb_functions;

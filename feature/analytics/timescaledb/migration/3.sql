@@ -36,7 +36,7 @@ ALTER TABLE _timescaledb_config.bgw_job
 GRANT INSERT (retry_period, fixed_schedule, timezone, check_schema, check_name, is_default, anchored, next_run),
   UPDATE (retry_period, fixed_schedule, timezone, check_schema, check_name, is_default, anchored, next_run) ON _timescaledb_config.bgw_job TO PUBLIC;
 
--- These get other signatures, which take over their privileges in migration 3. Migration 4 drops them.
+-- These get other signatures, which take over their privileges in migration 3. The script keeps the functions as wrappers.
 ALTER FUNCTION @extschema@.alter_job(int, interval, interval, int, interval, bool, jsonb, timestamptz, bool, timestamptz, text) SET SCHEMA _timescaledb_functions;
 ALTER FUNCTION @extschema@.remove_continuous_aggregate_policy(regclass, bool) SET SCHEMA _timescaledb_functions;
 ALTER PROCEDURE @extschema@.refresh_continuous_aggregate(regclass, "any", "any", bool) SET SCHEMA _timescaledb_functions;
