@@ -101,8 +101,7 @@ var rules = map[string][]string{
 	"server/command/copydata":     {"ext", "catalog/desc", "executor/copyio", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/pgwire/client", "sql/logical", "sql/parser", "types", "types/array", "types/charset", "types/datetime", "types/format", "types/jsonb", "types/record", "types/vector"},
 	"server/pgwire":               {"server/auth", "server/pgwire/client", "types", "types/charset", "types/format", "types/vector"},
 	"server/backup":               {"kv", "kv/shard", "kv/shard/placement", "kv/txn", "kv/store", "kv/bucket", "kv/tier", "server/config", "server/node/identity", "types", "types/format"},
-	"server/settings/clusterconf": {"server/node/identity"},
-	"server/pgwire/probe":         {"sql/parser"},
+	"server/settings/clusterconf": {"kv", "server/auth/hba", "server/cluster/member", "server/node/identity"},
 	"server/node/identity":        {"catalog/desc", "catalog/store", "kv", "types"},
 	"server/config":               {"kv/disk"},
 }
@@ -127,7 +126,7 @@ var foreign = map[string][]string{
 	"github.com/minio/minio-go/v7":        {"internal/s3"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {}, // only tests, as an independent reader and writer
-	"github.com/pganalyze/pg_query_go/v6": {"sql/", "feature/connect/load", "feature/security/credcheck", "server/pgwire/probe", "server/session", "server/runtime/deferred", "server/command/eventtrigger", "server/command/matview", "server/runtime/serverfile",
+	"github.com/pganalyze/pg_query_go/v6": {"sql/", "feature/connect/load", "feature/security/credcheck", "server/pgwire/connection", "server/session", "server/runtime/deferred", "server/command/eventtrigger", "server/command/matview", "server/runtime/serverfile",
 		"server/extension/auditing", "server/command/callcmd", "server/command/copycmd", "server/command/ddlcmd", "server/runtime/partitions", "server/command/simulate", "server/runtime/systable", "server/monitor/tracer",
 		"server/cluster/distsql", "server/command/explaincmd", "server/settings/guc", "server/maintenance", "server/command/locking", "server/session/twophase", "server/incremental", "ext", "ext/object", "feature/analytics/timescaledb",
 		"feature/security/anon", "feature/language/plv8", "feature/security/vault", "feature/schema/pgroll", "feature/internal/origin", "feature/connect/quality", "feature/connect/apply", "feature/connect/sink", "feature/operate/autoindex", "feature/operate/console", "feature/schema/sqlcheck", "feature/schema/lineage", "feature/schema/contract", "feature/schema/plpgsql_check/analyzer", "server/session/cursor", "server/command/copydata", "feature/app/auth", "server/command/admin", "executor/copyio", "executor/exectest", "executor/procedure"}, // the last keeps parsed SQL for the session,
@@ -239,8 +238,8 @@ func TestLattice(t *testing.T) {
 			if rule, ok := rules[from]; ok && folder(to) != "internal" && !matches(rule, to) {
 				t.Errorf("%s imports %s, which its rule %v does not allow", from, to, rule)
 			}
-			if to == "server/session" && !matches([]string{"server/node", "server/maintenance/offline"}, from) {
-				t.Errorf("%s imports server/session: only server/node and offline may", from)
+			if to == "server/session" && !matches([]string{"server/node", "server/pgwire/connection", "server/maintenance/offline"}, from) {
+				t.Errorf("%s imports server/session: only node, connection and offline may", from)
 			}
 		}
 	}

@@ -4,17 +4,14 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
+	"datapunk/ext/engine"
 	"datapunk/internal/clock"
-	"datapunk/internal/crypt"
 	"datapunk/internal/durable"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
@@ -114,7 +111,7 @@ func (s *service) restoreNode(ctx context.Context, t *backup.Target, at backup.M
 		return restored, r, nil, err
 	}
 	then.Memory, then.Temporary = s.engine.Memory, s.engine.Temporary
-	then.Maintenance.CacheColumns(memoryOf(config.Options{Settings: map[string]string{"datapunk.memory": besideMemory}}).columns)
+	then.Maintenance.CacheColumns(memoryOf(config.Options{Settings: map[string]string{"datapunk.memory": besideMemory}}).Columns)
 	return then.Store(), r, remove, nil
 }
 
@@ -132,62 +129,12 @@ func (s *service) sameNode(ctx context.Context, db kv.DB, t *backup.Target) erro
 // Restore makes the directory of a node as it was at a moment. The directory must be empty or not there; after an error it is
 // empty again.
 func Restore(ctx context.Context, t *backup.Target, at backup.Moment, dir string) (backup.Restored, error) {
-	return restoreBy(ctx, t, at, dir, t.Restore)
+	return restorer().Restore(ctx, t, at, dir, t.Restore)
 }
 
 // RestoreCluster is Restore for the first node of a cluster, which gets no shards until datapunk.restore_shards.
 func RestoreCluster(ctx context.Context, t *backup.Target, at backup.Moment, dir string) (backup.Restored, error) {
-	return restoreBy(ctx, t, at, dir, t.RestoreMeta)
-}
-
-type restoreFunc func(ctx context.Context, at backup.Moment, dir string, open func(string) (kv.DB, error)) (backup.Restored, error)
-
-func restoreBy(ctx context.Context, t *backup.Target, at backup.Moment, dir string, restore restoreFunc) (r backup.Restored, err error) {
-	if err := at.CheckPast(time.Now()); err != nil {
-		return r, err
-	}
-	err = fillDirectory(t, dir, func(work string) (err error) {
-		if r, err = restore(ctx, at, work, storeOpener(config.Defaults())); err != nil {
-			return err
-		}
-		return markRestored(ctx, t, r, work)
-	})
-	return r, err
-}
-
-// fillDirectory makes an empty directory a node's, with the files that fill restores from a target.
-func fillDirectory(t *backup.Target, dir string, fill func(work string) error) error {
-	names, err := os.ReadDir(dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if len(names) > 1 || len(names) == 1 && names[0].Name() != "lost+found" {
-		return fmt.Errorf("%s is not empty", dir)
-	}
-	// A node refuses to start while its files are still below this one.
-	work := filepath.Join(dir, "restoring")
-	if err := durable.MkdirAll(work, 0o700); err != nil {
-		return err
-	}
-	defer os.RemoveAll(work)
-	defer crypt.Mount(work, t.Keys).Unmount()
-	if err := fill(work); err != nil {
-		return err
-	}
-	if err := t.Keys.Save(work); err != nil {
-		return err
-	}
-	// The copy must not write to the archive of the original, where its backups would pass for the original's.
-	auto := filepath.Join(work, config.AutoFile)
-	settings, err := config.ReadFile(auto)
-	if err == nil {
-		settings = slices.DeleteFunc(settings, func(e config.Entry) bool { return e.Name == "datapunk.archive" })
-		err = config.WriteFile(auto, append(settings, config.Entry{Name: "datapunk.archive"}))
-	}
-	if err != nil {
-		return err
-	}
-	return offline.MoveUp(work)
+	return restorer().Restore(ctx, t, at, dir, t.RestoreMeta)
 }
 
 // ParseTime reads a time as SQL does. One without a zone is of this machine's.
@@ -201,4 +148,62 @@ func ParseTime(text string) (time.Time, error) {
 		err = fmt.Errorf("%q is no moment", text)
 	}
 	return at.GoTime().Local(), err
+}
+
+// askArchive is a follower's request for the leader's ArchiveStatus.
+const askArchive = "report the archive"
+
+func (s *service) ownArchiveStatus() backup.Status {
+	if s.IsStandby() {
+		return s.engine.Backups.Status("")
+	}
+	status := s.engine.Backups.Status(setting.Archive.In(s.configuration))
+	if last, _ := identity.LastBackup.Load(s.db); last.After(status.LastBackup) {
+		status.LastBackup = last
+	}
+	return status
+}
+
+// ArchiveStatus implements admin.Cluster. Only the leader archives, so a follower asks it.
+func (s *service) ArchiveStatus(ctx context.Context) backup.Status {
+	status := s.ownArchiveStatus()
+	if m := s.Member(); m != nil && s.engine.Follows() {
+		ctx, cancel := context.WithTimeout(ctx, 2*m.Election)
+		defer cancel()
+		own := status.LastBackup
+		if (!m.HasLeader() || m.AskLeader(ctx, askArchive, nil, &status) != nil) && status.Target != "" {
+			status.State, status.Error = "unknown", "no leader answers, or it runs an older version"
+		}
+		if own.After(status.LastBackup) {
+			status.LastBackup = own
+		}
+	}
+	return status
+}
+
+func restorer() offline.Restorer {
+	return offline.Restorer{Open: storeOpener(config.Defaults()), Clock: clock.Wall{}, Entropy: rand.Reader}
+}
+
+// Drills implements engine.Monitor.
+func (m monitor) Drills() ([]engine.Drill, error) { return offline.DrillHistory.Load(m.s.db) }
+
+// Drill implements engine.Monitor.
+func (m monitor) Drill(ctx context.Context) (engine.Drill, error) {
+	s, d, archive := m.s, engine.Drill{Started: m.s.clock.Now()}, setting.Archive.In(m.s.configuration)
+	switch {
+	case s.engine.Follows():
+		return d, pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute dr_drill() during recovery")
+	case archive == "":
+		return d, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "datapunk.archive is not set")
+	case !s.drilling.TryLock():
+		return d, pgerr.New(pgerr.ObjectInUse, "another recovery drill is running")
+	}
+	defer s.drilling.Unlock()
+	err := offline.Drill{Keeper: s.engine.Backups.Keeper, Settings: map[string]string{"datapunk.memory": besideMemory},
+		OpenStore: storeOpener, Open: openOffline, Clock: s.clock, Logf: s.journal.Printf}.Run(ctx, archive, &d)
+	if ctx.Err() != nil {
+		return d, ctx.Err()
+	}
+	return offline.RecordDrill(ctx, s.db, d, err)
 }

@@ -8,21 +8,24 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"datapunk/catalog/desc"
 	"datapunk/cluster/consensus"
-	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
 	"datapunk/kv"
+	"datapunk/server/auth/provision"
 	"datapunk/server/cluster/member"
 	"datapunk/server/cluster/raftgroup"
+	"datapunk/server/cluster/standby"
 	"datapunk/server/config"
+	"datapunk/server/monitor/health"
+	"datapunk/server/settings/clusterconf"
+	"datapunk/types"
 )
 
 // The node as a member of a cluster (server/cluster/member).
@@ -43,16 +46,6 @@ func (h host) Open(ctx context.Context, log kv.Log, waiting func(image func(stri
 	return s, nil
 }
 
-func (h host) Sessions() int {
-	s := h.service.Load()
-	if s == nil {
-		return 0
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.mu.sessions)
-}
-
 func (h host) Roles() []byte {
 	s := h.service.Load()
 	if s == nil {
@@ -69,34 +62,6 @@ func (h host) Roles() []byte {
 	return sum.Sum(nil)
 }
 
-// Share counts as work of the service, which ends it and waits for it before it closes the store.
-func (h host) Share(ctx context.Context, order []byte, w io.WriteCloser) {
-	s := h.service.Load()
-	if s == nil {
-		_ = w.Close()
-		return
-	}
-	s.mu.Lock()
-	if s.mu.closing {
-		s.mu.Unlock()
-		_ = w.Close()
-		return
-	}
-	s.mu.shares[w] = true
-	s.mu.Unlock()
-	defer func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		delete(s.mu.shares, w)
-		s.mu.gone.Broadcast()
-	}()
-	if window, ok := bytes.CutPrefix(order, []byte(loadOrder)); !ok {
-		s.engine.DistSQL.Serve(ctx, order, w)
-	} else if s.answerLoad(ctx, string(window), w) != nil {
-		_ = w.Close() // the leader reports the missing answer
-	}
-}
-
 // Shared is how many shares of queries other nodes have done for this one.
 func (n *Node) Shared() int64 { return n.service.Load().engine.DistSQL.RemoteFragments() }
 
@@ -110,7 +75,7 @@ func (h host) Room(bytes int) error {
 func (h host) Fatal(err error) { h.fatal(err) }
 
 func (n *Node) memberOptions() (member.Options, error) {
-	address, guessed, err := n.advertised()
+	address, guessed, err := member.Advertised(n.listeners, setting.Advertise.In(n.configuration))
 	region := setting.Region.In(n.configuration)
 	return member.Options{Data: n.options.Data, Address: address, Guessed: guessed, Region: region, Zone: setting.Zone.In(n.configuration), Version: setting.Product,
 		RequiredVersion: n.requiredVersion,
@@ -120,44 +85,7 @@ func (n *Node) memberOptions() (member.Options, error) {
 		Policy: func() consensus.Policy {
 			return consensus.Policy{Voters: int(setting.Voters.In(n.configuration)), ReplaceAfter: time.Duration(setting.ReplaceAfter.In(n.configuration)) * time.Second,
 				KeepBytes: setting.LogKeepSize.In(n.configuration) << 20, LeaderRegion: setting.LeaderRegion.In(n.configuration)}
-		}}, cmp.Or(err, checkRegion(region))
-}
-
-// advertised is the address at which other nodes reach this one: the one that was given, or else that of a listener, one beyond
-// loopback if there is one. guessed: the listener has all addresses of the machine.
-func (n *Node) advertised() (address string, guessed bool, err error) {
-	var best *net.TCPAddr
-	for _, l := range n.listeners {
-		if a, ok := l.Addr().(*net.TCPAddr); ok && (best == nil || best.IP.IsLoopback() && !a.IP.IsLoopback()) {
-			best = a
-		}
-	}
-	if best == nil {
-		return "", false, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "a member of a cluster has to listen on a TCP address")
-	}
-	if given := setting.Advertise.In(n.configuration); given != "" {
-		return withPort(given, best.Port), false, nil
-	}
-	if !best.IP.IsUnspecified() {
-		return best.String(), false, nil
-	}
-	own := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: best.Port}
-	all, _ := net.InterfaceAddrs()
-	for _, a := range all {
-		if ip, ok := a.(*net.IPNet); ok && ip.IP.IsGlobalUnicast() && (own.IP.IsLoopback() || own.IP.To4() == nil && ip.IP.To4() != nil) {
-			own.IP = ip.IP
-		}
-	}
-	return own.String(), true, nil
-}
-
-// withPort gives a host a port, unless it has one.
-func withPort(host string, port int) string {
-	host = strings.TrimSpace(host)
-	if _, _, err := net.SplitHostPort(host); err == nil {
-		return host
-	}
-	return net.JoinHostPort(strings.Trim(host, "[]"), strconv.Itoa(port))
+		}}, cmp.Or(err, member.CheckRegion(region))
 }
 
 // postgresPort is that of a host to join that is given without one.
@@ -170,7 +98,7 @@ func (n *Node) openMember(ctx context.Context) error {
 		return err
 	}
 	for _, host := range strings.FieldsFunc(n.options.Join, func(r rune) bool { return r == ',' }) {
-		o.Seeds = append(o.Seeds, withPort(host, postgresPort))
+		o.Seeds = append(o.Seeds, member.WithPort(host, postgresPort))
 	}
 	if !member.Is(o.Data) {
 		if len(o.Seeds) == 0 {
@@ -242,4 +170,67 @@ func RecoverWith(options config.Options, dry bool) (member.Isolated, error) {
 		return found, err
 	}
 	return found, raftgroup.Isolate(data, false)
+}
+
+func (h host) Sessions() int {
+	if s := h.service.Load(); s != nil {
+		return s.sessions.Count()
+	}
+	return 0
+}
+
+// Share counts as work of the service, which ends it and waits for it before it closes the store.
+func (h host) Share(ctx context.Context, order []byte, w io.WriteCloser) {
+	s := h.service.Load()
+	if s == nil {
+		_ = w.Close()
+		return
+	}
+	release, ok := s.sessions.Hold(w)
+	if !ok {
+		_ = w.Close()
+		return
+	}
+	defer release()
+	if window, ok := bytes.CutPrefix(order, []byte(health.LoadOrder)); !ok {
+		s.engine.DistSQL.Serve(ctx, order, w)
+	} else if health.AnswerLoad(ctx, s.extensions, s.Cores(), string(window), w) != nil {
+		_ = w.Close() // the leader reports the missing answer
+	}
+}
+
+// Answer implements member.Host.
+func (h host) Answer(ctx context.Context, question string, body []byte) (any, error) {
+	ctx, s, release := h.useService(ctx)
+	defer release()
+	if s == nil {
+		return nil, consensus.ErrNotLeader
+	}
+	switch question {
+	case health.AskTime:
+		return h.clock.Now(), nil
+	case askHotKeys:
+		var offset int
+		err := json.Unmarshal(body, &offset)
+		return s.caches.Warmer.Page(offset), err
+	case askIndexUsage:
+		var database types.OID
+		if err := json.Unmarshal(body, &database); err != nil {
+			return nil, err
+		}
+		return s.ownIndexUsage(database)
+	case askMemberships:
+		var m provision.Memberships
+		if err := json.Unmarshal(body, &m); err != nil {
+			return nil, err
+		}
+		return nil, s.setMemberships(ctx, m)
+	case standby.Ask:
+		return s.standby.Answer(ctx, body)
+	case askArchive:
+		return s.ownArchiveStatus(), nil
+	case clusterconf.AskRules, clusterconf.AskChange, clusterconf.AskSettings:
+		return s.sharedStore().Answer(ctx, question, body)
+	}
+	return nil, fmt.Errorf("the leader, of version %s, cannot %s", h.Member().Version, question)
 }

@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
-	"datapunk/catalog/desc"
 	"datapunk/internal/clock"
 	"datapunk/internal/clusterversion"
 	"datapunk/kv/shard"
 	"datapunk/kv/store"
+	"datapunk/server/cluster/upgrade"
 )
 
 // firstReportWait is how long a catalog change waits for the version of a member that has just joined.
@@ -35,35 +35,7 @@ func (c gatedCluster) Require(v clusterversion.Version) error {
 	for old := c.s.required.Load(); old < int64(v); old = c.s.required.Load() {
 		c.s.required.CompareAndSwap(old, int64(v))
 	}
-	format := store.FormatGroups
-	for since, needed := range formatSince {
-		if v >= since {
-			format = max(format, needed)
-		}
-	}
-	return c.s.db.UpgradeFormat(format)
-}
-
-// formatSince has the storage formats that the features of a cluster version, and of later ones, need.
-var formatSince = map[clusterversion.Version]int{
-	6: store.FormatGatedCatalog, 8: store.FormatInsertionOrder, 13: store.FormatASCIICase,
-	clusterversion.Previous: store.FormatSchemaChanges, clusterversion.VerifiesCopies: store.FormatVerifiedCopies,
-}
-
-// upgradeFormatForDatabases covers the databases that have not passed the gate: those of a new or restored directory.
-func (s *service) upgradeFormatForDatabases() error {
-	shared, err := s.engine.Catalog.Latest(0)
-	if err != nil {
-		return err
-	}
-	for o := range shared.All(desc.ClassDatabase) {
-		if d := o.(*desc.Database); d.Collation != 0 {
-			return s.db.UpgradeFormat(store.FormatSchemaChanges)
-		} else if d.ASCIICase && err == nil {
-			err = s.db.UpgradeFormat(store.FormatASCIICase)
-		}
-	}
-	return err
+	return c.s.db.UpgradeFormat(upgrade.FormatOf(v))
 }
 
 func (n *Node) requiredVersion() clusterversion.Version {

@@ -6,6 +6,8 @@ import (
 	"datapunk/ext"
 	"datapunk/server/auth/authenticate"
 	"datapunk/server/extension/exthost"
+	"datapunk/server/extension/extscript"
+	"datapunk/server/pgwire/connection"
 	"datapunk/server/session"
 )
 
@@ -14,7 +16,9 @@ func (s *service) openExtensions() {
 	s.extensions = exthost.New(exthost.Options{DB: s.db, Routed: s.routed, Clock: s.clock, Monitor: monitor{s}, Catalog: s.engine.Catalog.Latest,
 		Setting: s.configuration.Setting, Log: s.journal.Recent, Logf: s.journal.Printf, Open: s.openBackground, Certificate: s.Certificate,
 		OpenClient: s.openForRoute, Memory: s.engine.Memory, SQLPorts: s.sqlPorts(), TrustsLoopback: s.trustsLoopback})
-	s.engine.Host = s.extensions
+	s.engine.Host, s.sessions.Extensions = s.extensions, s.extensions
+	s.migrator = &extscript.Migrator{Catalog: s.engine.Catalog, Host: s.extensions, Clock: s.clock, Follows: s.engine.Follows,
+		Repair: s.engine.RepairExtension, Logf: s.journal.Printf}
 }
 
 func (n *Node) sqlPorts() (ports []int) {
@@ -28,7 +32,7 @@ func (n *Node) sqlPorts() (ports []int) {
 
 // openBackground opens a session for an extension. Like a client's, it is ended and waited for when the store closes.
 func (s *service) openBackground(login ext.Login) (exthost.Session, error) {
-	opened, err := s.trackSession(func() (*session.Session, error) { return s.engine.NewBackground(login) })
+	opened, err := s.sessions.Track(func() (*session.Session, error) { return s.engine.NewBackground(login) })
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +44,7 @@ func (s *service) openForRoute(database string, role ext.Name, application strin
 	if err := s.fenced(); err != nil {
 		return nil, err
 	}
-	opened, err := s.trackSession(func() (*session.Session, error) { return s.engine.NewForRoute(database, role.Name, application) })
+	opened, err := s.sessions.Track(func() (*session.Session, error) { return s.engine.NewForRoute(database, role.Name, application) })
 	if err != nil {
 		return nil, err
 	}
@@ -59,5 +63,5 @@ func (n *Node) Host() (ext.Host, error) {
 	if s := n.service.Load(); s != nil {
 		return s.extensions, nil
 	}
-	return nil, errNoLeader()
+	return nil, connection.NoLeader()
 }

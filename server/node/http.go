@@ -15,23 +15,23 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"datapunk/cluster/link"
 	"datapunk/executor/spill"
 	"datapunk/ext"
 	"datapunk/ingest/format"
 	"datapunk/internal/platform"
 	"datapunk/internal/setting"
-	"datapunk/server/cluster/member"
 	"datapunk/server/command/copydata"
+	"datapunk/server/pgwire/connection"
+	"datapunk/server/resource/cachecontrol"
 	"datapunk/server/web"
 	"datapunk/server/web/proxies"
 )
 
 // newWebServer is called for the node's first HTTP connection.
 func (n *Node) newWebServer() *web.Server {
-	o := web.Options{Clock: n.clock, Probes: http.HandlerFunc(n.serveProbe), Limits: n.httpLimits, Login: n.httpLogin, SignOn: n.signOn,
+	o := web.Options{Clock: n.clock, Probes: n.probes, Limits: n.httpLimits, Login: n.httpLogin, SignOn: n.signOn,
 		Host: n.Host, Spooler: n.spooler, Certificate: n.Certificate, RequestCertificate: n.RequestCertificate, Logf: n.journal.Printf,
-		Leads: n.awaitLeader, DialLeader: n.dialLeaderHTTP, PublicCertificate: n.publicCertificate, Site: n.site}
+		Leads: n.clients.Leads, DialLeader: n.clients.DialLeaderHTTP, PublicCertificate: n.publicCertificate, Site: n.site}
 	for _, e := range ext.All() {
 		o.Routes = append(o.Routes, e.Routes...)
 	}
@@ -54,37 +54,6 @@ func (n *Node) listenHTTP() (err error) {
 		return fmt.Errorf("--http takes HOST:PORT or off: %w", err)
 	}
 	return nil
-}
-
-// awaitLeader implements web.Options.Leads.
-func (n *Node) awaitLeader(ctx context.Context) (leads bool, err error) {
-	m := n.Member()
-	if m == nil || m.State() == member.Leading || (host{n}).IsStandby() {
-		return true, nil
-	}
-	err = n.patiently(m, func(context.Context) (bool, error) {
-		leads = m.State() == member.Leading
-		return leads || m.HasOtherLeader() || ctx.Err() != nil, ctx.Err()
-	})
-	return leads, err
-}
-
-// dialLeaderHTTP implements web.Options.DialLeader. It waits through an election.
-func (n *Node) dialLeaderHTTP(context.Context) (net.Conn, error) {
-	var carrier *member.ProxyLink
-	m := n.Member()
-	_ = n.patiently(m, func(ctx context.Context) (bool, error) { // every failure means that no leader can be reached
-		carrier, _ = m.DialLeaderSession(ctx)
-		return carrier != nil || m.State() == member.Leading, nil
-	})
-	if carrier == nil {
-		return nil, errNoLeader()
-	}
-	if err := link.Send(carrier, introduction{HTTP: true}); err != nil {
-		carrier.Close()
-		return nil, err
-	}
-	return carrier, nil
 }
 
 var machineName = sync.OnceValues(os.Hostname)
@@ -111,7 +80,7 @@ func (n *Node) httpLimits() web.Limits {
 func (n *Node) maxHTTPConnections() int {
 	bytes := n.capacity.connections.Load()
 	if bytes == 0 { // the store has not been opened yet
-		bytes = divide(leastMemory).connections()
+		bytes = cachecontrol.Divide(cachecontrol.MinMemory).Connections()
 	}
 	return int(min(uint64(bytes/web.ConnectionBytes), maxOpenFiles()/4*3))
 }
@@ -150,13 +119,7 @@ func (p *parsedSetting[T]) get(text string, parse func(string) (T, error)) (T, e
 // httpLogin connects as a SQL client at the request's address would, so pg_hba.conf, limits and proxying to the leader all apply.
 func (n *Node) httpLogin(ctx context.Context, r *http.Request, login ext.Credentials) (*pgx.Conn, error) {
 	config, err := connConfig(login.User, login.Database, func(context.Context) (net.Conn, error) {
-		return n.dialPipe(func(conn net.Conn) *caller {
-			c := n.caller(addressedConn{conn, addressOf(r.RemoteAddr), r.Context().Value(http.LocalAddrContextKey).(net.Addr)})
-			if c.via, c.verified, c.signedOn = viaHTTP, login.Verified, login.IDToken != nil; r.TLS != nil {
-				c.secure(*r.TLS)
-			}
-			return c
-		})
+		return n.dialPipe(func(conn net.Conn) { n.clients.ServeForRequest(conn, r, login) })
 	})
 	if err != nil {
 		return nil, err
@@ -174,16 +137,7 @@ func (n *Node) httpLogin(ctx context.Context, r *http.Request, login ext.Credent
 func (n *Node) spooler(limit int64) (format.Spooler, error) {
 	s := n.service.Load()
 	if s == nil {
-		return nil, errNoLeader()
+		return nil, connection.NoLeader()
 	}
 	return copydata.Spooler(&spill.Space{Files: &spill.Files{Directory: s.engine.Temporary, Limit: limit}}), nil
 }
-
-// addressedConn is a connection with the addresses of another.
-type addressedConn struct {
-	net.Conn
-	remote, local net.Addr
-}
-
-func (c addressedConn) RemoteAddr() net.Addr { return c.remote }
-func (c addressedConn) LocalAddr() net.Addr  { return c.local }

@@ -1,23 +1,24 @@
 package node
 
 import (
-	"cmp"
+	"bytes"
 	"context"
 	"crypto/rand"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"time"
 
 	"datapunk/catalog/desc"
+	"datapunk/cluster/link"
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/setting"
-	"datapunk/kv"
+	"datapunk/server/auth"
 	"datapunk/server/backup"
+	"datapunk/server/cluster/member"
 	"datapunk/server/cluster/standby"
-	"datapunk/server/config"
 	"datapunk/server/node/identity"
-	"datapunk/server/settings/clusterconf"
 	"datapunk/types"
 )
 
@@ -67,10 +68,7 @@ func (s *service) openIdentity(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if state.Fenced != "" {
-		s.fence.raised.Store(true)
-		s.journal.Printf("this node is fenced: %s. %s", state.Fenced, fenceAdvice)
-	}
+	s.fence.Open(state, s.journal.Printf)
 	if state.Restored != nil && !standby.Is(s.options.Data) && s.replayState.Value() == nil {
 		s.journal.Printf("restored from %s. %s", state.Restored.Source, identity.RestoredAdvice)
 	}
@@ -78,7 +76,7 @@ func (s *service) openIdentity(ctx context.Context) error {
 		s.journal.Printf("subscriptions are paused, because max_logical_replication_workers is 0")
 	}
 	system, err := s.engine.SystemID(ctx) // every backup has to have it
-	s.fence.system.Store(system)
+	s.fence.SetSystem(system)
 	return err
 }
 
@@ -88,32 +86,68 @@ func (s *service) subscriptionPaused(subscription types.OID) bool {
 	return err != nil || state.Paused(subscription) || setting.MaxLogicalReplicationWorkers.In(s.configuration) == 0
 }
 
-// markRestored makes the store in dir a restored copy, on a timeline of its own.
-func markRestored(ctx context.Context, t *backup.Target, r backup.Restored, dir string) (err error) {
-	owner, err := t.Owner(ctx)
-	if err != nil {
-		return err
+// SystemDigest implements member.Host.
+func (h host) SystemDigest() string { return h.fence.SystemDigest() }
+
+// refuseLink answers a node that takes this one for a member, and passes its call to superviseCluster.
+func (n *Node) refuseLink(conn net.Conn) {
+	link.Refuse(conn)
+	now := n.clock.Now()
+	var expected link.Expectation
+	if link.Receive(conn, &expected) != nil || expected.Member == 0 || n.options.Join != "" || member.Is(n.options.Data) {
+		return
 	}
-	db, err := storeOpener(config.Defaults())(dir)
-	if err != nil {
-		return err
+	trusted := n.clients.TrustsAsSuperuser(conn)
+	challenge, proof, _ := link.Challenge(conn) // a member of release 0.5 hangs up
+	call := identity.Call{Member: expected.Member, System: expected.System, Time: now, Authorized: func() bool {
+		superuser, _ := n.Superuser()
+		return trusted || auth.Proves(proof, challenge, superuser.Name, n.options.Password)
+	}}
+	call.Host, _, _ = net.SplitHostPort(conn.RemoteAddr().String())
+	select {
+	case n.fence.Calls <- call:
+	default:
 	}
-	defer func() { err = cmp.Or(err, db.Close()) }()
-	next, err := identity.NextOID(db)
-	if err != nil {
-		return err
-	}
-	return markCopy(ctx, db, identity.Restore{Source: t.Name, Time: r.Last, NextOID: next}, owner)
 }
 
-// markCopy is markRestored for an open store. owner is that of the target, if it is known.
-func markCopy(ctx context.Context, db kv.DB, origin identity.Restore, owner identity.ID) error {
-	err := identity.Update(ctx, db, func(s *identity.State) error {
-		s.Created, s.Fenced, s.Restored = time.Time{}, "", &origin
-		if owner.System != s.System {
-			return s.Fork(rand.Reader)
+// considerFence ends all sessions if a call fences the node.
+func (s *service) considerFence(ctx context.Context, call identity.Call) {
+	if refusal := s.fence.Consider(ctx, s.db, call, s.options.NoCreate, s.journal.Printf); refusal != nil {
+		s.sessions.Terminate(refusal)
+	}
+}
+
+// fenced returns the error that clients of a fenced node get, or nil.
+func (s *service) fenced() error { return s.fence.Check(s.db) }
+
+// Prove implements member.Host.
+func (h host) Prove(challenge string) string {
+	if s := h.service.Load(); s != nil {
+		if shared, err := s.engine.Catalog.Latest(0); err == nil {
+			return auth.Proof(shared.Role(desc.Superuser).Password, challenge)
 		}
-		return s.Fork(rand.Reader, owner) // which may be a later timeline than the restored one
+	}
+	return ""
+}
+
+// forkAfterRecovery gives a recovered cluster its own timeline, with which it takes the archive from the old majority.
+func (s *service) forkAfterRecovery(m *member.Member) error {
+	proofs := m.Retirements()
+	if len(proofs) == 0 {
+		return nil
+	}
+	return identity.Update(s.ctx, s.db, func(state *identity.State) error {
+		if bytes.Equal(state.Retirements, proofs) {
+			return nil
+		}
+		state.Retirements = proofs
+		return state.Fork(rand.Reader)
 	})
-	return cmp.Or(err, identity.LastBackup.Store(ctx, db, time.Time{}), clusterconf.Cell.Store(ctx, db, clusterconf.State{}))
+}
+
+// targetRefused lets the old majority learn of a recovery from the archive, even if it cannot reach the recovered node.
+func (s *service) targetRefused(owner backup.Owner) {
+	if m := s.Member(); m != nil {
+		m.CheckRetired(owner.Retirements)
+	}
 }

@@ -113,7 +113,7 @@ func (n *Node) acceptAt(l net.Listener) {
 			if l == n.httpListener {
 				n.web().Serve(n.living, c, c, true)
 			} else {
-				n.caller(c).serve()
+				n.clients.Serve(c)
 			}
 		})
 	}

@@ -1,7 +1,9 @@
 // Package node is the composition root: it opens the parts of a node, connects them, and starts and stops them in order.
 //
 // Node lives as long as the process listens. A service is the open store with its engine and background work; a member of a
-// cluster replaces it when it installs a Raft snapshot or stops leading. A caller is one client's connection.
+// cluster replaces it when it installs a Raft snapshot or stops leading.
+//
+// Each file wires the subject that it is named for. The logic belongs in that subject's package, which gets a struct of what it needs.
 //
 // Start: listeners (which answer 57P03 until all is open), the Raft log if there is one, store, catalog, functions, engine.
 // Stop: statements (57P01), connections, archive, store, the Raft log.
@@ -17,7 +19,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,15 +35,21 @@ import (
 	"datapunk/kv/shard"
 	"datapunk/server/auth"
 	"datapunk/server/auth/authenticate"
-	"datapunk/server/auth/hba"
 	"datapunk/server/cluster/member"
 	"datapunk/server/cluster/raftgroup"
 	"datapunk/server/cluster/standby"
+	"datapunk/server/cluster/upgrade"
 	"datapunk/server/config"
+	"datapunk/server/maintenance/offline"
+	"datapunk/server/monitor/health"
 	"datapunk/server/monitor/serverlog"
+	"datapunk/server/node/identity"
+	"datapunk/server/pgwire/connection"
+	"datapunk/server/resource/cachecontrol"
 	"datapunk/server/runtime/systable"
 	"datapunk/server/session"
 	"datapunk/server/session/sqlerror"
+	"datapunk/server/settings/clusterconf"
 	"datapunk/server/settings/guc"
 	"datapunk/server/web"
 	"datapunk/server/web/proxies"
@@ -74,22 +81,20 @@ type Node struct {
 	journal       *serverlog.Journal
 	logger        *serverlog.SystemLogger
 	configuration *guc.Configuration
-	manners       atomic.Pointer[manners]
+	shared        *clusterconf.Node
+	clients       *connection.Server
+	plaintext     atomic.Bool // ssl is off
 	certificate   atomic.Pointer[tls.Certificate]
-	rules         atomic.Pointer[hba.Rules] // who may connect, nil: see Authenticate
 	logins        authenticate.Node
 	owning        sync.Once
 	owns          atomic.Bool // the directory is this node's
 	pids          atomic.Int32
-	keys          sync.Map // cancelKey of a carried session → func()
 
 	joined        chan struct{}           // closed when member is set
 	closedService atomic.Pointer[service] // the last one, while no store is open; only its roles are used
-	settings      settingsSync
-	fence         fence
+	fence         identity.Fence
 	capacity      capacity
-	disk          diskProbe
-	diskChecked   atomic.Pointer[diskCheck]
+	probes        *health.Probes
 
 	web          func() *web.Server
 	httpListener net.Listener // nil unless HTTP has an address of its own
@@ -102,7 +107,6 @@ type Node struct {
 		of    map[net.Conn]bool // of clients
 		ended time.Time         // when the last one was closed
 	}
-	access     accessRules
 	activation Activation
 	accepting  sync.WaitGroup // for listeners
 	wait       sync.WaitGroup // for listeners and connections
@@ -127,19 +131,18 @@ func StartActivated(ctx context.Context, o config.Options, a Activation) (_ *Nod
 	if err := n.inherit(&o); err != nil {
 		return nil, err
 	}
-	configuration, rules, addresses, err := configure(o, &n.access)
+	configuration, addresses, err := configure(o, n.shared)
 	if err != nil {
 		return nil, err
 	}
-	configuration.SetDefaultMemory(defaultMemory(platform.Root()) >> 20)
+	configuration.SetDefaultMemory(cachecontrol.DefaultMemory(platform.Root()) >> 20)
 	o.Settings = configuration.Settings()
 	n.configuration, n.options, n.web = configuration, o, sync.OnceValue(n.newWebServer)
-	n.rules.Store(rules)
-	configuration.ShareWith(n.shareSystem)
+	configuration.ShareWith(n.shared.ShareSystem)
 	if err := n.checkIdleExit(); err != nil {
 		return nil, err
 	}
-	if err := n.conduct(o); err != nil {
+	if err := n.configureLogAndClients(o); err != nil {
 		return nil, err
 	}
 	if err := n.listen(o, addresses); err != nil {
@@ -181,10 +184,10 @@ func newNode(ctx context.Context, o config.Options) *Node {
 	n.capacity.changed = make(chan struct{}, 1)
 	n.capacity.cores.Store(int64(platform.Cores(platform.Root())))
 	n.conns.of = map[net.Conn]bool{}
-	n.joined, n.fence.calls = make(chan struct{}), make(chan clusterCall, 1)
-	n.disk.write = func() error { return syncScratchFile(n.options.Data) }
-	n.logins.Context, n.logins.Clock = n.living, n.clock
-	n.logins.Logf = func(format string, args ...any) { n.journal.Printf(format, args...) }
+	n.joined, n.fence.Calls = make(chan struct{}), make(chan identity.Call, 1)
+	n.wireSharedConfiguration(o.Data)
+	n.wireProbes()
+	n.logins.Context, n.logins.Clock, n.logins.Logf = n.living, n.clock, n.logf
 	rand.Read(n.logins.Secret[:])
 	return n
 }
@@ -215,7 +218,7 @@ func (n *Node) open(ctx context.Context) error {
 	if err := n.checkExposure(); err != nil {
 		return err
 	}
-	return n.certify()
+	return n.loadCertificates()
 }
 
 // own notes that the directory is this node's, so that the log may go to files in it.
@@ -223,61 +226,9 @@ func (n *Node) own() (err error) {
 	n.owning.Do(func() {
 		n.owns.Store(true)
 		os.Remove(filepath.Join(n.options.Data, serverlog.Current)) // of an earlier start
-		err = n.conduct(n.options)
+		err = n.configureLogAndClients(n.options)
 	})
 	return err
-}
-
-// Reload reads what may change while the node runs: the files of settings, the rules of who may connect, and the certificate.
-func (n *Node) Reload() error {
-	n.journal.Printf("received SIGHUP, reloading configuration files")
-	n.configuration.Reload(n.journal.Printf)
-	n.applyConfiguration()
-	if err := n.reloadRules(); err != nil {
-		n.journal.Printf("%v", err)
-		n.journal.Printf("pg_hba.conf was not reloaded")
-	}
-	n.publishRules()
-	err := n.certify()
-	if err != nil {
-		n.journal.Printf("%v", err)
-		n.journal.Printf("SSL configuration was not reloaded")
-	}
-	return err
-}
-
-// ApplySetting implements admin.Cluster.
-func (s *service) ApplySetting(name string) error {
-	s.journal.Printf("parameter \"%s\" was reverted", name)
-	if s.applyConfiguration(); strings.HasPrefix(name, "ssl") {
-		return s.certify()
-	}
-	return nil
-}
-
-// applyConfiguration reports reloaded settings to the leader, and applies them.
-func (n *Node) applyConfiguration() {
-	n.reportSettings(n.living)
-	n.applySettingsLocally()
-}
-
-// applySettingsLocally passes the settings to the parts of the node that keep a copy.
-func (n *Node) applySettingsLocally() {
-	if s := n.service.Load(); s != nil {
-		s.keepHistory()
-		s.engine.Results.Configure(n.configuration)
-		s.peerCaches.configure(n.configuration)
-		s.engine.Governor.Invalidate()
-		s.resize(platform.Root())
-	}
-	o := n.options
-	o.Settings = n.configuration.Settings()
-	if err := n.conduct(o); err != nil {
-		n.journal.Printf("%v", err)
-	}
-	if s := n.service.Load(); s != nil {
-		s.extensions.Runner.Refresh()
-	}
 }
 
 // fatal takes an error after which nothing can be acknowledged any more.
@@ -293,7 +244,7 @@ func (n *Node) Failed() <-chan error { return n.failed }
 
 // newEngine reads the catalog, or makes that of a new node. Of the options it uses the locale.
 func newEngine(ctx context.Context, db kv.DB, c clock.Clock, o config.Options) (*session.Engine, error) {
-	locale, err := initialLocale(o)
+	locale, err := offline.InitialLocale(o)
 	if err != nil {
 		return nil, err
 	}
@@ -301,18 +252,18 @@ func newEngine(ctx context.Context, db kv.DB, c clock.Clock, o config.Options) (
 	if err != nil {
 		return nil, err
 	}
-	if err := checkCatalogOmitted(catalog); err != nil {
+	if err := upgrade.CheckCatalogOmitted(catalog); err != nil {
 		return nil, err
 	}
 	if catalog.Empty() {
-		if err := bootstrap(ctx, db, catalog, locale); err != nil {
+		if err := offline.Bootstrap(ctx, db, catalog, locale); err != nil {
 			return nil, err
 		}
 		if catalog, err = store.Open(ctx, db, system.Objects(), system.Domains()...); err != nil {
 			return nil, err
 		}
 	}
-	if err := checkLocale(catalog, o, locale); err != nil {
+	if err := offline.CheckLocale(catalog, o, locale); err != nil {
 		return nil, err
 	}
 	functions, err := function.New(builtin.Tables()...)
@@ -371,23 +322,12 @@ func (n *Node) starting() error {
 	case <-n.opened:
 		return nil
 	default:
-		return errNotNow("the database system is starting up")
+		return connection.CannotConnect("the database system is starting up")
 	}
 }
 
 // stopping tells whether the node is.
 func (n *Node) stopping() bool { return n.living.Err() != nil }
-
-// Cancel ends a session's statement if the key is right.
-func (n *Node) Cancel(pid int32, secret uint32) {
-	if cancel, carried := n.keys.Load(cancelKey{pid, secret}); carried {
-		cancel.(func())()
-	} else if s := n.service.Load(); s != nil {
-		if e := s.find(pid); e != nil && e.secret == secret {
-			s.engine.Cancel(pid)
-		}
-	}
-}
 
 // close ends all connections, and closes what is open. A member listens until its store is closed, since the others call it
 // while it hands over.
@@ -403,7 +343,7 @@ func (n *Node) close() (err error) {
 	case n.founding <- struct{}{}:
 	default: // a session founds a cluster, and may get that done while it is ended
 		if s := n.service.Load(); s != nil {
-			s.endSessions(sqlerror.Terminated())
+			s.sessions.EndAll(sqlerror.Terminated())
 		}
 	}
 	m := n.Member()
@@ -450,9 +390,9 @@ func (n *Node) Stop() error {
 // Trust says who may connect without a password, for the message of the start.
 func (n *Node) Trust() string {
 	switch {
-	case n.rules.Load() != nil:
-		return n.rules.Load().File + " says who may connect"
-	case n.requiresPasswords(n.service.Load()):
+	case n.shared.Rules() != nil:
+		return n.shared.Rules().File + " says who may connect"
+	case n.clients.RequiresPasswords(n.clients.Current()):
 		return "TCP connections need passwords"
 	}
 	return "this system user needs no password for roles that have none"

@@ -34,12 +34,12 @@ func TestFollowsControlGroup(t *testing.T) {
 			root["sys/fs/cgroup/"+name] = &fstest.MapFile{Data: []byte(text)}
 		}
 		s.resize(root)
-		if m := n.budget(); n.Cores() != c.cores || m.all != c.bytes || n.Memory().Limit() != m.statements || len(n.Resized()) != 1 {
-			t.Fatalf("%v: %d cores, %d bytes, %d for statements, %d signals", c.files, n.Cores(), m.all, n.Memory().Limit(), len(n.Resized()))
+		if m := n.budget(); n.Cores() != c.cores || m.All != c.bytes || n.Memory().Limit() != m.Statements || len(n.Resized()) != 1 {
+			t.Fatalf("%v: %d cores, %d bytes, %d for statements, %d signals", c.files, n.Cores(), m.All, n.Memory().Limit(), len(n.Resized()))
 		}
 		<-n.Resized()
-		if s.resize(exhaustedFS{}); n.Cores() != c.cores || n.budget().all != c.bytes {
-			t.Fatalf("%v: %d cores and %d bytes without file descriptors", c.files, n.Cores(), n.budget().all)
+		if s.resize(exhaustedFS{}); n.Cores() != c.cores || n.budget().All != c.bytes {
+			t.Fatalf("%v: %d cores and %d bytes without file descriptors", c.files, n.Cores(), n.budget().All)
 		}
 	}
 }

@@ -3,14 +3,9 @@ package node
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"io"
 	"sync"
-	"sync/atomic"
-	"syscall"
 
 	"datapunk/ext"
 	"datapunk/internal/background"
@@ -24,8 +19,11 @@ import (
 	"datapunk/server/cluster/standby"
 	"datapunk/server/cluster/upgrade"
 	"datapunk/server/extension/exthost"
+	"datapunk/server/extension/extscript"
 	"datapunk/server/maintenance/scrub"
 	"datapunk/server/maintenance/tablespace"
+	"datapunk/server/monitor/serverlog"
+	"datapunk/server/pgwire/connection"
 	"datapunk/server/resource/cachecontrol"
 	"datapunk/server/session"
 	"datapunk/server/session/sqlerror"
@@ -38,6 +36,7 @@ type service struct {
 	db          *txn.DB
 	routed      *shard.DB // db with the other groups
 	engine      *session.Engine
+	sessions    *connection.Sessions
 	extensions  *exthost.Host
 	caches      *cachecontrol.Controller
 	peerCaches  peerCaches
@@ -47,39 +46,22 @@ type service struct {
 	drilling    sync.Mutex // held through a recovery drill
 	scrubber    *scrub.Scrubber
 	tablespaces *tablespace.Mover
-	migrations  atomic.Pointer[[]failedMigration]
+	migrator    *extscript.Migrator
 
 	cancelWork func()
 	endWork    func() // ends the work in the background, and waits for it
 	work       sync.WaitGroup
 	endArchive func() // archives the last commits
 
-	mu struct {
-		sync.Mutex
-		closing  bool
-		sessions map[int32]*entry
-		shares   map[io.Closer]bool // that are done for the leader, by their links
-		gone     sync.Cond          // a session or a share has ended
-	}
-
 	versionGate upgrade.Gate
-}
-
-// entry is a session and its cancel key.
-type entry struct {
-	session   *session.Session
-	secret    uint32
-	conn      syscall.RawConn // of the client, or nil
-	abandoned func() bool     // see pgwire.Backend.Watch
 }
 
 // openService opens the directory and recovers what is in it. With a log the store follows that; see member.Host.
 func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image func(string) error)) (_ *service, err error) {
 	o, s := n.options, &service{Node: n, cancelWork: func() {}, endWork: func() {}, endArchive: func() {}}
-	s.mu.sessions, s.mu.shares, s.mu.gone.L = map[int32]*entry{}, map[io.Closer]bool{}, &s.mu
 	options := storeOptions(o, n.fatal, storeLog{n.journal})
 	if setting.LogCheckpoints.In(given(o.Settings)) {
-		options.OnFlush = (&checkpoints{Journal: n.journal, memory: memoryOf(o).all}).flushed
+		options.OnFlush = (&serverlog.Checkpoints{Journal: n.journal, Memory: memoryOf(o).All}).Flushed
 	}
 	replays, err := standby.Load(o.Data)
 	if log != nil && replays != nil { // left by a crash while the cluster was founded
@@ -127,9 +109,10 @@ func (s *service) open(follows bool) (err error) {
 	if s.engine, err = newEngine(ctx, s.routed, s.clock, s.options); err != nil {
 		return err
 	}
-	if err := s.upgradeFormatForDatabases(); err != nil {
+	if err := upgrade.RaiseFormatForDatabases(s.db, s.engine.Catalog.Latest); err != nil {
 		return err
 	}
+	s.openSessions()
 	e := s.engine
 	e.Configuration, e.Reload, e.RotateLog, e.Cluster, e.PIDs = s.configuration, s.Reload, s.journal.Rotate, s, &s.pids
 	e.WriteLog = s.journal.Write
@@ -137,7 +120,7 @@ func (s *service) open(follows bool) (err error) {
 	s.openTablespaces()
 	s.versionGate.Cluster, e.Catalog.Gate = gatedCluster{s}, &s.versionGate
 	if omitted.Any() {
-		e.Catalog.Supported, e.Catalog.Gate = checkOmitted, omissionGate{e.Catalog.Gate, s.fatal}
+		e.Catalog.Supported, e.Catalog.Gate = upgrade.CheckOmitted, upgrade.OmissionGate{Gate: e.Catalog.Gate, Fatal: s.fatal}
 	}
 	if member.Is(o.Data) {
 		s.versionGate.Start(e.Catalog.Objects)
@@ -175,13 +158,13 @@ func (s *service) open(follows bool) (err error) {
 	if err := e.DropOrphans(ctx); err != nil {
 		return err
 	}
-	s.runRequiredMigrations(ctx)
+	s.migrator.RunRequired(ctx)
 	return s.setPassword(ctx, true)
 }
 
 // takeOver finds what the sessions of before have left: of the last start, or of the last leader.
 func (s *service) takeOver() error {
-	if err := checkCatalogOmitted(s.engine.Catalog); err != nil {
+	if err := upgrade.CheckCatalogOmitted(s.engine.Catalog); err != nil {
 		return err
 	}
 	if err := s.engine.Replication.Slots.Load(); err != nil {
@@ -193,18 +176,19 @@ func (s *service) takeOver() error {
 // startWork begins the work in the background.
 func (s *service) startWork() {
 	ctx, cancel := context.WithCancel(s.ctx)
+	daemon := s.daemon()
 	s.cancelWork = cancel
 	s.endWork = func() { cancel(); s.work.Wait(); s.extensions.Runner.Wait() }
-	s.work.Go(func() { s.giveBack(ctx) })
+	s.work.Go(func() { s.releaseMemory(ctx) })
 	s.work.Go(func() { s.followMachine(ctx) })
-	s.work.Go(func() { s.tend(ctx) })
+	s.work.Go(func() { daemon.Autovacuum(ctx) })
 	s.work.Go(func() { s.scrubber.Run(ctx) })
-	s.work.Go(func() { s.exchangeRowCounts(ctx) })
-	s.work.Go(func() { s.reclaimMoved(ctx) })
-	s.work.Go(func() { s.tendShards(ctx) })
+	s.work.Go(func() { daemon.ExchangeRowCounts(ctx) })
+	s.work.Go(func() { daemon.ReclaimMovedShards(ctx) })
+	s.work.Go(func() { daemon.MaintainShardSegments(ctx) })
 	s.work.Go(func() { s.controlCaches(ctx) })
 	s.work.Go(func() { s.tablespaces.Run(ctx) })
-	s.work.Go(func() { s.mergeIndexes(ctx) })
+	s.work.Go(func() { daemon.MergeIndexes(ctx) })
 	if g := s.engine.Governor; g != nil {
 		s.work.Go(func() { g.Run(ctx) })
 	}
@@ -213,12 +197,12 @@ func (s *service) startWork() {
 			s.work.Go(func() { e.Background(background.Mark(ctx), s.extensions) })
 		}
 	}
-	s.work.Go(func() { s.watch(ctx) })
+	s.work.Go(func() { s.sessions.WatchClients(ctx, s.clock) })
 	s.work.Go(func() { s.engine.WatchWorkers(ctx) })
 	s.work.Go(func() { s.superviseCluster(ctx) })
 	s.startCertificates(ctx)
 	if !s.engine.Follows() {
-		s.work.Go(func() { s.openAdoptedShards(ctx); s.resumeBuilds(ctx); s.resumeRewrites(ctx) })
+		s.work.Go(func() { s.openAdoptedShards(ctx); daemon.ResumeBuilds(ctx); daemon.ResumeRewrites(ctx) })
 		s.replicate(ctx)
 		s.extensions.Runner.Lead(ctx)
 		s.endArchive = s.archive(s.ctx)
@@ -243,11 +227,9 @@ func (s *service) Lead(lead func() error, sure func(context.Context) error) erro
 	s.endWork()
 	err := lead()
 	if errors.Is(err, kv.ErrLockNotAvailable) { // a reader is in the way of a prepared transaction, which gets its locks now
-		s.endSessions(&pgerr.Error{Severity: "FATAL", Code: pgerr.AdminShutdown, Message: "terminating connection because this node becomes the leader"})
+		s.sessions.EndAll(&pgerr.Error{Severity: "FATAL", Code: pgerr.AdminShutdown, Message: "terminating connection because this node becomes the leader"})
 		err = lead()
-		s.mu.Lock()
-		s.mu.closing = false
-		s.mu.Unlock()
+		s.sessions.Reopen()
 	}
 	if err != nil {
 		return err
@@ -263,22 +245,6 @@ func (s *service) Lead(lead func() error, sure func(context.Context) error) erro
 	}
 	s.startWork()
 	return nil
-}
-
-// endSessions ends all sessions, waits for them, and lets in no more.
-func (s *service) endSessions(why error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.mu.closing = true
-	for _, e := range s.mu.sessions {
-		e.session.End(why)
-	}
-	for link := range s.mu.shares {
-		link.Close()
-	}
-	for len(s.mu.sessions)+len(s.mu.shares) > 0 {
-		s.mu.gone.Wait()
-	}
 }
 
 // Close is that of member.Store.
@@ -297,7 +263,7 @@ func (s *service) Close(rest func()) error {
 	s.cancelWork() // first, so that jobs count as interrupted and not as failed
 	var ended sync.WaitGroup
 	ended.Go(s.endWork)
-	s.endSessions(why)
+	s.sessions.EndAll(why)
 	ended.Wait()
 	s.extensions.Close()
 	s.endArchive()
@@ -313,58 +279,15 @@ func (s *service) Close(rest func()) error {
 	return s.db.Close()
 }
 
-// openSession opens a session, which Cancel finds.
-func (s *service) openSession(pid int32, user, database string, options map[string]string) (*tracked, error) {
-	if err := s.fenced(); err != nil && !isAdmin(options) {
-		return nil, err
+// useService returns the open service, or nil, and keeps its store open until release.
+func (n *Node) useService(ctx context.Context) (_ context.Context, _ *service, release func()) {
+	s := n.service.Load()
+	if s == nil {
+		return ctx, nil, func() {}
 	}
-	opened, err := s.trackSession(func() (*session.Session, error) { return s.engine.NewAs(pid, user, database, options) })
-	if err != nil {
-		return nil, err
+	ctx, release, ok := s.sessions.Use(ctx)
+	if !ok {
+		return ctx, nil, release
 	}
-	if err := s.engine.CheckLevel(opened.Format().Level); err != nil {
-		opened.Close()
-		return nil, err
-	}
-	return opened, nil
-}
-
-// trackSession calls open unless the store is closing, and registers the session.
-func (s *service) trackSession(open func() (*session.Session, error)) (*tracked, error) {
-	var secret [4]byte
-	rand.Read(secret[:])
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.mu.closing {
-		return nil, errNotNow("the database system is shutting down")
-	}
-	opened, err := open()
-	if err != nil {
-		return nil, err
-	}
-	s.mu.sessions[opened.PID()] = &entry{session: opened, secret: binary.BigEndian.Uint32(secret[:])}
-	return &tracked{opened, s}, nil
-}
-
-// tracked forgets its cancel key when it is closed.
-type tracked struct {
-	*session.Session
-	node *service
-}
-
-func (t *tracked) Close() {
-	defer func() {
-		t.node.mu.Lock()
-		defer t.node.mu.Unlock()
-		delete(t.node.mu.sessions, t.PID())
-		t.node.mu.gone.Broadcast()
-	}()
-	t.Session.Close()
-}
-
-// find gives a session's entry, or nil.
-func (s *service) find(pid int32) *entry {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.mu.sessions[pid]
+	return ctx, s, release
 }

@@ -3,54 +3,33 @@ package node
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
-	"math"
 	"time"
 
 	"datapunk/catalog/note"
+	"datapunk/catalog/store"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/txn"
 	"datapunk/server/backup"
+	"datapunk/server/cluster/member"
 	"datapunk/server/cluster/standby"
-	"datapunk/server/config"
+	"datapunk/server/maintenance/offline"
 	"datapunk/server/node/identity"
 	"datapunk/types/datetime"
 )
 
-// maxStandbyLag is the lag beyond its delay at which a standby warns.
-const maxStandbyLag = 2 * time.Minute
-
 // RestoreStandby is Restore for a standby, which gets the newest backup and replays the archive when it runs.
 func RestoreStandby(ctx context.Context, t *backup.Target, dir string) (backup.Restored, error) {
-	return restoreStandby(ctx, t, dir, false)
+	return restorer().RestoreStandby(ctx, t, dir, false)
 }
 
 // RestoreStandbyCluster is RestoreStandby for the first node of a standby that keeps shards in data groups.
 func RestoreStandbyCluster(ctx context.Context, t *backup.Target, dir string) (backup.Restored, error) {
-	return restoreStandby(ctx, t, dir, true)
-}
-
-func restoreStandby(ctx context.Context, t *backup.Target, dir string, sharded bool) (r backup.Restored, err error) {
-	err = fillDirectory(t, dir, func(work string) (err error) {
-		open, restore := storeOpener(config.Defaults()), t.RestoreBase
-		if sharded {
-			restore = t.RestoreMetaBase
-		}
-		if r, err = restore(ctx, work, open); err != nil {
-			return err
-		}
-		db, err := open(work)
-		if err != nil {
-			return err
-		}
-		// Even if it loses its file, the directory must not pass for the primary's.
-		err = markCopy(ctx, db, identity.Restore{Source: t.Name, Time: r.Last, NextOID: math.MaxUint32}, identity.ID{})
-		return cmp.Or(err, db.(*txn.DB).MarkStandby(r.End.End), db.Close(), standby.File{Source: t.Name, Cursor: r.End, Last: r.Last, Shards: standby.Shards{Enabled: sharded}}.Save(work))
-	})
-	return r, err
+	return restorer().RestoreStandby(ctx, t, dir, true)
 }
 
 // IsStandby reports whether the node follows an archive, by itself or through its cluster.
@@ -145,7 +124,7 @@ func (s *service) becomeCopy(ctx context.Context, source string, last time.Time,
 	}
 	next, err := identity.NextOID(s.db)
 	if err == nil {
-		err = cmp.Or(shard.Consolidate(ctx, s.db), s.adoptShards(ctx, shards), markCopy(ctx, s.db, identity.Restore{Source: source, Time: last, NextOID: next}, owner))
+		err = cmp.Or(shard.Consolidate(ctx, s.db), s.adoptShards(ctx, shards), offline.MarkCopy(ctx, s.db, rand.Reader, identity.Restore{Source: source, Time: last, NextOID: next}, owner))
 	}
 	if err == nil {
 		err = s.replayState.Clear()
@@ -170,22 +149,31 @@ func (m monitor) StandbyStatus() []ext.Row {
 		return nil
 	}
 	x := m.s.standby.Status()
-	return []ext.Row{{x.Source, x.State(), x.ArchivedThrough, x.ReplayedThrough, max(m.s.clock.Now().Sub(x.ReplayedThrough), 0), pendingBytes(x),
+	return []ext.Row{{x.Source, x.State(), x.ArchivedThrough, x.ReplayedThrough, max(m.s.clock.Now().Sub(x.ReplayedThrough), 0), x.PendingBytes(),
 		m.s.standby.Delay(x.File), ext.NullIf(x.Failure, "")}}
 }
 
-func pendingBytes(x standby.Status) int64 { return max(int64(x.Archived)-int64(x.Cursor.End), 0) }
+func replayCell() []byte { return append(kv.StoragePrefix(nil, store.CellStorage), "standby"...) }
 
-func (h *healthChecks) addStandby(r *standby.Replay, now time.Time) {
-	x := r.Status()
-	row := h.add("standby", "ok", "%s, with the commits of %s up to %v ago", x.State(), x.Source, ageOf(x.ReplayedThrough, now))
-	switch {
-	case x.Failure != "":
-		row.State, row.Detail = "failing", "replay has stopped: "+x.Failure
-		row.Remedy = "Make the archive readable and complete, or create the standby again."
-	case x.Paused:
-		row.State, row.Remedy = "warning", "SELECT pg_wal_replay_resume()."
-	case ageOf(x.ReplayedThrough, now) > r.Delay(x.File)+maxStandbyLag:
-		row.State, row.Remedy = "warning", "Check that the primary is archiving, and that pending_bytes of datapunk.standby_status falls."
+// IsStandby implements member.Host.
+func (h host) IsStandby() bool {
+	s := h.service.Load()
+	return s != nil && s.IsStandby()
+}
+
+// Replays implements member.StandbyStore.
+func (s *service) Replays() bool { return !s.standby.Replicated().Promoting }
+
+// Relay implements member.StandbyStore.
+func (s *service) Relay(t kv.Tenure, over <-chan struct{}, log kv.Log) { s.standby.Relay(t, over, log) }
+
+// found makes the node the first member of a cluster.
+func (s *service) found(ctx context.Context, o member.Options) (*member.Member, error) {
+	if s.IsStandby() {
+		return s.standby.Found(func() (*member.Member, error) { return member.Found(ctx, o, s) })
 	}
+	if err := s.routed.ForgetGroups(ctx); err != nil {
+		return nil, err
+	}
+	return member.Found(ctx, o, s)
 }

@@ -19,13 +19,13 @@ func TestStarting(t *testing.T) {
 	testsize.Slow(t)
 	ctx := context.Background()
 	o := config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0"}
-	configuration, _, addresses, err := configure(o, new(accessRules))
+	n := newNode(ctx, o)
+	configuration, addresses, err := configure(o, n.shared)
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := newNode(ctx, o)
 	n.configuration, n.options = configuration, o
-	if err := n.conduct(config.Options{Log: io.Discard}); err != nil {
+	if err := n.configureLogAndClients(config.Options{Log: io.Discard}); err != nil {
 		t.Fatal(err)
 	}
 	if err := n.listen(o, addresses); err != nil {

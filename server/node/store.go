@@ -1,7 +1,6 @@
 package node
 
 import (
-	"runtime/debug"
 	"strconv"
 
 	"datapunk/index/column"
@@ -10,16 +9,14 @@ import (
 	"datapunk/server/config"
 )
 
-func stack() []byte { return debug.Stack() }
-
 // storeOptions are the store's part of a node's options.
 func storeOptions(o config.Options, fatal func(error), logger store.Logger) txn.Options {
 	m := memoryOf(o)
 	if o.Cache > 0 {
-		m.blocks = o.Cache
+		m.Blocks = o.Cache
 	}
 	prepared, _ := strconv.Atoi(o.Settings["max_prepared_transactions"])
 	return txn.Options{MaxPrepared: prepared, Dir: o.Data, FS: o.FS, Clock: o.Clock,
-		CacheBytes: m.blocks, RowCacheBytes: m.rows, MemtableBytes: uint64(m.memtable),
-		MaxBuffer: int(m.buffer), SortBytes: int(m.sorting), OnFatal: fatal, Logger: logger, Decoder: new(column.Decoder)}
+		CacheBytes: m.Blocks, RowCacheBytes: m.Rows, MemtableBytes: uint64(m.Memtable),
+		MaxBuffer: int(m.Buffer), SortBytes: int(m.Sorting), OnFatal: fatal, Logger: logger, Decoder: new(column.Decoder)}
 }

@@ -3,15 +3,12 @@ package node
 import (
 	"crypto/rand"
 	"crypto/tls"
-	"fmt"
-	"strings"
 	"time"
 
 	"datapunk/internal/setting"
 	"datapunk/server/auth"
 	"datapunk/server/auth/clientcert"
 	"datapunk/server/maintenance/offline"
-	"datapunk/server/monitor/stats"
 )
 
 // Certificate is that for TLS; a client that asks for it while the node starts waits
@@ -19,7 +16,7 @@ import (
 func (n *Node) Certificate() *tls.Certificate {
 	select {
 	case <-n.opened:
-		if n.manners.Load().plain {
+		if n.plaintext.Load() {
 			return nil
 		}
 		return n.certificate.Load()
@@ -28,8 +25,8 @@ func (n *Node) Certificate() *tls.Certificate {
 	}
 }
 
-// certify loads the node's certificate and what verifies those of clients. If any file is bad, all stay as they were.
-func (n *Node) certify() error {
+// loadCertificates loads the node's certificate and what verifies those of clients. If any file is bad, all stay as they were.
+func (n *Node) loadCertificates() error {
 	cert, key := n.options.TLSCert, n.options.TLSKey
 	if get := n.configuration.Setting; cert == "" && n.configuration.Given("ssl_cert_file") {
 		cert, key = within(n.options.Data, get("ssl_cert_file")), within(n.options.Data, get("ssl_key_file"))
@@ -70,43 +67,5 @@ func (n *Node) pathOf(setting setting.StringSetting) string {
 	return ""
 }
 
-// RequestCertificate makes a handshake ask for the client's certificate if ssl_ca_file is set, and fail if it gets an invalid one
-// (pgwire.Backend).
-func (n *Node) RequestCertificate(config *tls.Config) {
-	verifier := n.logins.ClientCAs.Load()
-	if verifier == nil {
-		return
-	}
-	config.ClientAuth, config.ClientCAs = tls.RequestClientCert, verifier.All
-	config.VerifyConnection = func(state tls.ConnectionState) error {
-		if len(state.PeerCertificates) == 0 {
-			return nil
-		}
-		err := verifier.Verify(state.PeerCertificates, time.Now())
-		if err != nil {
-			n.logins.Count("cert", false)
-			n.journal.Printf("could not accept SSL connection: client certificate \"%.200s\": %.400q", clientcert.DN(state.PeerCertificates[0].RawSubject), err.Error())
-		}
-		return err
-	}
-}
-
-// secure records how a connection is secured, in OpenSSL's words.
-func (c *caller) secure(state tls.ConnectionState) {
-	if state.Version == 0 { // it has ended at a proxy
-		c.secured = &stats.TLS{}
-		return
-	}
-	t := &stats.TLS{Version: strings.ReplaceAll(tls.VersionName(state.Version), " ", "v"), Cipher: tls.CipherSuiteName(state.CipherSuite), Bits: 256}
-	if strings.Contains(t.Cipher, "AES_128") {
-		t.Bits = 128
-	}
-	if state.Version < tls.VersionTLS13 {
-		t.Cipher = strings.NewReplacer("TLS_", "", "_WITH", "", "AES_", "AES", "_", "-").Replace(t.Cipher)
-	}
-	if len(state.PeerCertificates) > 0 {
-		own := state.PeerCertificates[0]
-		t.ClientDN, t.ClientSerial, t.IssuerDN = clientcert.SlashedDN(own.RawSubject), fmt.Sprint(own.SerialNumber), clientcert.SlashedDN(own.RawIssuer)
-	}
-	c.secured, c.certificates = t, state.PeerCertificates
-}
+// RequestCertificate makes a handshake verify the client's certificate if ssl_ca_file is set.
+func (n *Node) RequestCertificate(config *tls.Config) { n.logins.RequestCertificate(config) }

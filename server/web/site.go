@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -152,4 +153,19 @@ func sendNotFoundPage(w http.ResponseWriter, root *os.Root) bool {
 	w.WriteHeader(http.StatusNotFound)
 	_, _ = io.Copy(w, f) // the client may be gone
 	return true
+}
+
+// CheckSite refuses a directory that would publish the node's own files. Its result cannot be kept, since a deployment may switch a link.
+func CheckSite(directory, dataDirectory string) (string, error) {
+	resolved := func(path string) string {
+		path, _ = filepath.Abs(path)
+		if target, err := filepath.EvalSymlinks(path); err == nil {
+			path = target
+		}
+		return strings.TrimSuffix(path, "/") + "/"
+	}
+	if site, data := resolved(directory), resolved(dataDirectory); directory != "" && (strings.HasPrefix(data, site) || strings.HasPrefix(site, data)) {
+		return "", fmt.Errorf("%s overlaps the data directory, and is not served", directory)
+	}
+	return directory, nil
 }

@@ -19,7 +19,6 @@ import (
 	"datapunk/server/auth/gss"
 	"datapunk/server/auth/hba"
 	"datapunk/server/auth/oauth"
-	"datapunk/server/auth/throttle"
 )
 
 // Node is the state that a node's logins share. The exported fields are set before the first login.
@@ -35,7 +34,7 @@ type Node struct {
 
 	validators sync.Map // *hba.OAuth → *oauth.Validator, until the rules are reloaded
 	kerberos   gss.Acceptor
-	throttle   throttle.Throttle
+	throttle   Throttle
 
 	mu     sync.Mutex
 	counts []ext.Logins
@@ -79,7 +78,7 @@ func (l *Attempt) finish(outcome error) error {
 	var wait time.Duration
 	if delay := time.Duration(setting.AuthDelay.In(l.Settings)) * time.Millisecond; delay > 0 {
 		var ok bool
-		attempt := throttle.Login{Address: l.address(), Role: l.Client.User, Failed: outcome != nil}
+		attempt := Login{Address: l.address(), Role: l.Client.User, Failed: outcome != nil}
 		if wait, ok = l.throttle.Wait(attempt, l.Clock.Now(), delay, l.Timeout); !ok {
 			l.Client.Dialog.Retract()
 			outcome = Refused("too many failed logins for user \"%s\"", l.Client.User).WithHint("Try again later.")

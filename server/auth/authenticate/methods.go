@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -307,5 +308,25 @@ func (l *Attempt) proven(identity, method string, r *hba.Rule) {
 	l.Proof = fmt.Sprintf("identity=\"%s\" method=%s", identity, method)
 	if r != nil {
 		l.Proof += fmt.Sprintf(" (%s:%d)", r.File, r.Line)
+	}
+}
+
+// RequestCertificate makes a handshake ask for the client's certificate if ssl_ca_file is set, and fail if it gets an invalid one.
+func (s *Node) RequestCertificate(config *tls.Config) {
+	verifier := s.ClientCAs.Load()
+	if verifier == nil {
+		return
+	}
+	config.ClientAuth, config.ClientCAs = tls.RequestClientCert, verifier.All
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		if len(state.PeerCertificates) == 0 {
+			return nil
+		}
+		err := verifier.Verify(state.PeerCertificates, time.Now())
+		if err != nil {
+			s.Count("cert", false)
+			s.Logf("could not accept SSL connection: client certificate \"%.200s\": %.400q", clientcert.DN(state.PeerCertificates[0].RawSubject), err.Error())
+		}
+		return err
 	}
 }

@@ -307,3 +307,6 @@ func Message(err error) string {
 	}
 	return ""
 }
+
+// PendingBytes returns how much of the archive has yet to be replayed.
+func (x Status) PendingBytes() int64 { return max(int64(x.Archived)-int64(x.Cursor.End), 0) }

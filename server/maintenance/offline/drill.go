@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"datapunk/ext/engine"
 	"datapunk/internal/clock"
@@ -13,7 +14,9 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/server/backup"
+	"datapunk/server/cluster/standby"
 	"datapunk/server/config"
+	"datapunk/server/node/identity"
 )
 
 // maxLoggedFaults limits the lines that one drill writes to the server log.
@@ -116,4 +119,22 @@ func (s Drill) verifyCopy(ctx context.Context, o config.Options, d *engine.Drill
 		return errors.New("the tables and indexes of the restored copy did not pass their check: see the server log")
 	}
 	return nil
+}
+
+const (
+	// DrillHistory has the last drills.
+	DrillHistory identity.Cell[[]engine.Drill] = "recovery drills"
+
+	maxDrills       = 50
+	maxProblemBytes = 500
+)
+
+// RecordDrill adds a drill to the history, with the error that ended it.
+func RecordDrill(ctx context.Context, db kv.DB, d engine.Drill, err error) (engine.Drill, error) {
+	problem := standby.Message(err)
+	d.Problem = strings.ToValidUTF8(problem[:min(len(problem), maxProblemBytes)], "")
+	return d, DrillHistory.Update(ctx, db, func(list *[]engine.Drill) error {
+		*list = append((*list)[max(len(*list)+1-maxDrills, 0):], d)
+		return nil
+	})
 }

@@ -1,4 +1,5 @@
-// Package offline works on data directories on which no node runs: it checks and salvages them, and rehearses a restore.
+// Package offline works on data directories on which no node runs: it initializes, restores, checks and salvages them, and
+// rehearses a restore.
 package offline
 
 import (

@@ -1,4 +1,5 @@
 // Package identity records which database a data directory holds, and whether it is the original or a copy (decision 027).
+// It also fences a new database that has taken the place of a cluster's member.
 //
 // The state lives in cells of the store, so it is replicated to followers and included in backups.
 package identity

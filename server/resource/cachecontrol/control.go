@@ -1,4 +1,5 @@
-// Package cachecontrol applies a node's settings and pinned tables to the caches of its store, and runs their warming.
+// Package cachecontrol divides a node's memory, applies its settings and pinned tables to the caches of its store, runs their warming,
+// and returns unused memory to the system.
 package cachecontrol
 
 import (

@@ -1,7 +1,8 @@
-// Package clusterconf keeps the settings that have one value for a whole cluster.
+// Package clusterconf keeps the configuration that a whole cluster shares: the cluster-wide settings, the values of ALTER SYSTEM
+// (alter_system.go) and the access rules (access_rules.go).
 //
-// They are set like any other, on any member. Each member reports its own configuration to the leader at a start and at a
-// reload, and the most recent change wins. A value that merely remains in a member's files never overrides a later change.
+// Cluster-wide settings are set like any other, on any member. Each member reports its own configuration to the leader at a
+// start and at a reload, and the most recent change wins. A value that merely remains in a member's files never overrides a later change.
 package clusterconf
 
 import (
