@@ -9,11 +9,11 @@ import (
 
 // The aliases in a stored query have a marker followed by a name. The functions in this file use them without quotes.
 const (
-	unnamedMark = "@n="
-	joinMark    = "@j="
-	usingMark   = "@u"
-	placeMark   = "@k"
-	twinMark    = "@d="
+	unnamedMark   = "@n="
+	joinMark      = "@j="
+	usingMark     = "@u"
+	placeMark     = "@k"
+	duplicateMark = "@d="
 )
 
 // Unnamed is the alias of an item of FROM that the query gave none: "@n=name".
@@ -25,13 +25,13 @@ func IsUnnamed(alias string) bool { return strings.HasPrefix(alias, unnamedMark)
 // WholeRow replaces * after an alias that is also the name of a column.
 const WholeRow = "@*"
 
-// Twin returns a name for a column whose name is ambiguous in its FROM item, from its 0-based position: "@d=2". Only * can
+// DuplicateColumn returns a name for a column whose name is ambiguous in its FROM item, from its 0-based position: "@d=2". Only * can
 // reference such a column.
-func Twin(place int) string { return twinMark + strconv.Itoa(place) }
+func DuplicateColumn(place int) string { return duplicateMark + strconv.Itoa(place) }
 
-// ReadTwin returns the position in a name that Twin generated.
-func ReadTwin(name string) (place int, ok bool) {
-	number, ok := strings.CutPrefix(name, twinMark)
+// ReadDuplicateColumn returns the position in a name that DuplicateColumn generated.
+func ReadDuplicateColumn(name string) (place int, ok bool) {
+	number, ok := strings.CutPrefix(name, duplicateMark)
 	place, err := strconv.Atoi(number)
 	return place, ok && err == nil && place >= 0
 }

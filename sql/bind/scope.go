@@ -228,7 +228,7 @@ func (ct *columnTable) barredError(item *source, location int32) error {
 func (ct *columnTable) field(s, level *scope, item *source, name string, location int32) (expr.Expr, error) {
 	var found *logical.Col
 	if ct.stored {
-		if place, ok := token.ReadTwin(name); ok && place < len(item.cols) {
+		if place, ok := token.ReadDuplicateColumn(name); ok && place < len(item.cols) {
 			found = &item.cols[place]
 		}
 	}

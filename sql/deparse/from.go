@@ -144,7 +144,7 @@ func (p *printer) nameCols(f logical.FromItem, alias string, cols []logical.Col)
 		p.bareNames[c.ID] = c.Name
 		p.columns[c.ID] = p.ident(c.Name)
 		if p.stored() && named[c.Name] > 1 && alias != "" {
-			p.columns[c.ID] = safesql.Ident(token.Twin(i)).String()
+			p.columns[c.ID] = safesql.Ident(token.DuplicateColumn(i)).String()
 		}
 		if alias != "" {
 			p.columns[c.ID] = p.ident(alias) + "." + p.columns[c.ID]

@@ -16,8 +16,8 @@ import (
 	"datapunk/server/servertest"
 )
 
-// twins gives two stopped nodes with copies of one directory, which has an archive and a table.
-func twins(t *testing.T) (a, b *servertest.Peer, target *backup.Target) {
+// copiedNodes gives two stopped nodes with copies of one directory, which has an archive and a table.
+func copiedNodes(t *testing.T) (a, b *servertest.Peer, target *backup.Target) {
 	target, _ = backup.Open(t.TempDir())
 	a = servertest.NewPeer(t, map[string]string{"datapunk.archive": target.Name}).Start()
 	a.AwaitLog("can restore any moment", 1)
@@ -36,15 +36,15 @@ func faultsOf(t *testing.T, target *backup.Target) (faults string) {
 	return faults
 }
 
-// TestTwinsArchive: a node that has found the archive to be its own notices a copy that writes there later.
-func TestTwinsArchive(t *testing.T) {
+// TestCopiesShareArchive: a node that has found the archive to be its own notices a copy that writes there later.
+func TestCopiesShareArchive(t *testing.T) {
 	testsize.Slow(t)
 	t.Parallel()
-	simulation.Run(t, testTwinsArchive)
+	simulation.Run(t, testCopiesShareArchive)
 }
 
-func testTwinsArchive(t *testing.T) {
-	a, b, target := twins(t)
+func testCopiesShareArchive(t *testing.T) {
+	a, b, target := copiedNodes(t)
 	db := a.Start().Writer()
 	db.Try("CALL datapunk.undrop('none')") // it flushes the archive
 	time.Sleep(100 * time.Millisecond)
@@ -78,7 +78,7 @@ func TestMixedArchive(t *testing.T) {
 }
 
 func testMixedArchive(t *testing.T) {
-	a, b, target := twins(t)
+	a, b, target := copiedNodes(t)
 	shared, before := servertest.CopyDirectory(t, target.Name), time.Now()
 	time.Sleep(time.Second)
 	// live adds a row in each of two runs of a node, and returns the batches that each run has archived.

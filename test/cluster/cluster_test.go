@@ -434,9 +434,9 @@ func testClusterRefusals(t *testing.T) {
 			t.Errorf("%v, want an error with %q", err, words)
 		}
 	}
-	twin := servertest.NewPeer(t, nil)
-	twin.Options.Data = a.Options.Data
-	if err := twin.TryStart(); err == nil || !strings.Contains(err.Error(), "used by another node") {
+	duplicate := servertest.NewPeer(t, nil)
+	duplicate.Options.Data = a.Options.Data
+	if err := duplicate.TryStart(); err == nil || !strings.Contains(err.Error(), "used by another node") {
 		t.Errorf("a second node on a member's directory: %v", err)
 	}
 }

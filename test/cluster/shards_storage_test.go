@@ -10,10 +10,10 @@ import (
 	"datapunk/server/servertest"
 )
 
-// twinTables runs statements on ordinary tables in the schema o, and on distributed ones in d. @ stands for the schema.
-type twinTables struct{ *servertest.Client }
+// mirroredTables runs statements on ordinary tables in the schema o, and on distributed ones in d. @ stands for the schema.
+type mirroredTables struct{ *servertest.Client }
 
-func (w twinTables) both(texts ...string) {
+func (w mirroredTables) both(texts ...string) {
 	w.Helper()
 	for _, sql := range texts {
 		w.Do(strings.ReplaceAll(sql, "@.", "o."), strings.ReplaceAll(sql, "@.", "d."))
@@ -21,19 +21,19 @@ func (w twinTables) both(texts ...string) {
 }
 
 // create distributes the table by its column k.
-func (w twinTables) create(name, definition string) {
+func (w mirroredTables) create(name, definition string) {
 	w.both("CREATE TABLE @." + name + " " + definition)
 	w.Do("SELECT create_distributed_table('d." + name + "', 'k', shard_count => 6)")
 }
 
-func (w twinTables) agree(queries ...string) {
+func (w mirroredTables) agree(queries ...string) {
 	w.Helper()
 	for _, sql := range queries {
 		w.Want(strings.ReplaceAll(sql, "@.", "d."), w.Do(strings.ReplaceAll(sql, "@.", "o.")))
 	}
 }
 
-func (w twinTables) explains(sql, part string) {
+func (w mirroredTables) explains(sql, part string) {
 	w.Helper()
 	if plan := w.Do("EXPLAIN " + strings.ReplaceAll(sql, "@.", "d.")); !strings.Contains(plan, part) {
 		w.Errorf("%s lacks %s: %s", sql, part, plan)
@@ -54,7 +54,7 @@ var (
 		"SELECT count(*), sum(k) FROM (SELECT k FROM @.docs WHERE v IS NOT NULL ORDER BY v <-> '[0,0,1]' LIMIT 9999) s"}
 )
 
-func (w twinTables) agreeOnAll(otherModes ...string) {
+func (w mirroredTables) agreeOnAll(otherModes ...string) {
 	w.Helper()
 	for _, mode := range append(otherModes, "always") {
 		w.Do("SET datapunk.distribute = " + mode)
@@ -66,7 +66,7 @@ func (w twinTables) agreeOnAll(otherModes ...string) {
 	}
 }
 
-func (w twinTables) change(round int) {
+func (w mirroredTables) change(round int) {
 	for _, sql := range []string{
 		"UPDATE @.large SET n = n + 1; UPDATE @.large SET k = k + 100 WHERE k % 7 = #; UPDATE @.large SET body = noise(k + #) WHERE k % 5 = #; DELETE FROM @.large WHERE k = 20 + #",
 		"UPDATE @.heap SET body = noise(-#) WHERE k % 5 = #",
@@ -87,7 +87,7 @@ func testShardStorage(t *testing.T) {
 	a, b, c := servertest.StartCluster(t, map[string]string{"datapunk.election_timeout": "1s"}, `CREATE EXTENSION citus; CREATE EXTENSION vector; CREATE SCHEMA o; CREATE SCHEMA d;
 		CREATE FUNCTION noise(int) RETURNS text IMMUTABLE RETURN (SELECT string_agg(md5(i || '.' || $1), '') FROM generate_series(1, 200) i);
 		CREATE FUNCTION point_of(int) RETURNS vector IMMUTABLE RETURN ARRAY[sin($1), cos($1 * 1.7), sin($1 * 2.9)]::vector`)
-	w := twinTables{a.Writer()}
+	w := mirroredTables{a.Writer()}
 	w.create("large", "(k int PRIMARY KEY, n int, body text)")
 	w.create("heap", "(k int, body text)")
 	w.create("facts", "(k int PRIMARY KEY, n int, tag text) WITH (datapunk.columnar = on)")
@@ -111,14 +111,14 @@ func testShardStorage(t *testing.T) {
 	w.Do("ROLLBACK TO s")
 	w.change(2)
 	w.Do("COMMIT")
-	twinTables{b.Coordinator()}.agreeOnAll()
+	mirroredTables{b.Coordinator()}.agreeOnAll()
 
 	w.Do("CREATE TABLESPACE cold LOCATION '"+t.TempDir()+"'", "ALTER TABLE d.packed SET TABLESPACE cold", "ALTER TABLE d.large SET TABLESPACE cold")
 	for _, db := range []*servertest.Client{w.Client, c.Reader()} {
 		db.Await("SELECT count(*) FROM datapunk.storage_report WHERE cold_bytes > pending_bytes", "2")
 	}
 
-	old := twinTables{a.Writer()}
+	old := mirroredTables{a.Writer()}
 	old.Do("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM d.large")
 	w.change(3)
 	w.Do("SELECT datapunk.split_shard('d.docs', 80)", "SELECT datapunk.move_shard('d.docs', 80, 2)", "SELECT datapunk.move_shard('d.docs', 400, 0)")
@@ -143,7 +143,7 @@ func testShardStorage(t *testing.T) {
 }
 
 // checkStorageCalls wants large values to stay in their groups, and indexes to be searched there.
-func checkStorageCalls(a *servertest.Peer, w twinTables) {
+func checkStorageCalls(a *servertest.Peer, w mirroredTables) {
 	w.Do("SET enable_seqscan = off; SET datapunk.distribute = off")
 	defer w.Do("RESET ALL")
 	w.explains(indexQueries[0], "docs_tags_doc_idx")
@@ -165,7 +165,7 @@ func checkStorageCalls(a *servertest.Peer, w twinTables) {
 }
 
 // checkSegmentScans wants each fragment to read its group's segments.
-func checkSegmentScans(w twinTables, peers ...*servertest.Peer) {
+func checkSegmentScans(w mirroredTables, peers ...*servertest.Peer) {
 	w.Helper()
 	scans := func() (n int64) {
 		for _, p := range peers {
