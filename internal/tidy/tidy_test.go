@@ -104,7 +104,8 @@ var passedIn = []struct {
 	{`time\.(Now|Sleep)\(`, "take the clock", []string{"server/pgwire/", "ingest/format/spelling/file.go",
 		"server/auth/authenticate/methods.go", "server/monitor/serverlog/system_logger.go"}},
 	{`(?m)^\s*go (func|[a-z])`, "the owner of the loop starts it", []string{"kv/txn/db.go", "kv/store/wal_prealloc_fs.go", "kv/store/damage_jobs.go",
-		"feature/app/realtime/socket.go", "internal/s3/provider.go", "internal/s3/client.go", "feature/app/functions/proxy.go", "feature/app/functions/worker.go"}},
+		"feature/app/realtime/socket.go", "feature/app/functions/proxy.go", "feature/app/functions/worker.go",
+		"internal/s3/provider.go", "internal/s3/client.go"}}, // minio-go cannot cancel ListObjectsV2 or a credential_process
 	{`"crypto/rand"`, "take the source of entropy", []string{"feature/operate/console/token.go", "server/web/acmecert/order.go", "kv/tier/", "internal/crypt/",
 		"server/auth/authenticate/methods.go", "server/maintenance/offline/salvage.go", "feature/app/api/lent_key.go", "feature/app/functions/proxy.go"}},
 	{`\brand\.(Int|Uint|Float|Perm|Shuffle|Norm|Exp)\w*\(`, "take a seeded generator", nil},
