@@ -83,7 +83,7 @@ func (b *Binder) arbiters(s *scope, insert *pg.InsertStmt, change *logical.Chang
 	return nil
 }
 
-// wanted binds one element.
+// wanted binds one element of an ON CONFLICT target.
 func (b *Binder) wanted(row *scope, t *logical.TableRef, n *pg.IndexElem, location int32) (w wanted, err error) {
 	switch {
 	case n.Ordering != pg.SortByDir_SORTBY_DEFAULT:

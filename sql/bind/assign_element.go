@@ -117,7 +117,7 @@ func subscripts(path []*pg.Node) []*pg.A_Indices {
 	return list
 }
 
-// insertParts are the parts that a column list names, nil for whole columns.
+// insertParts returns the parts that a column list names, with nil for a whole column.
 func (b *Binder) insertParts(rel *desc.Relation, columns []int16, paths [][]*pg.Node, where []int32) ([]*part, error) {
 	out := make([]*part, len(columns))
 	for i, path := range paths {
@@ -132,8 +132,8 @@ func (b *Binder) insertParts(rel *desc.Relation, columns []int16, paths [][]*pg.
 	return out, nil
 }
 
-// assignPart is assign for a column, or for a part of it. Subscripts are bound when the part is stored; where the value does
-// not fit, their own errors come first.
+// assignPart is like assign for a column or a part of one. Subscripts are bound when the part is stored. If the value has the
+// wrong type, errors in the subscripts are reported first.
 func (b *Binder) assignPart(s *scope, e expr.Expr, rel *desc.Relation, column int16, p *part, at int32) (expr.Expr, error) {
 	if p == nil {
 		return b.assign(e, rel, column, at)
@@ -167,7 +167,7 @@ func (b *Binder) fitPart(e expr.Expr, p *part, at int32) (expr.Expr, error) {
 	return b.Coerce(e, p.t, p.mod, types.Assignment, at)
 }
 
-// store gives a value in which the part at the end of a path is another.
+// store returns a copy of a value in which the part at the end of a path is replaced.
 func (b *Binder) storePart(s *scope, whole expr.Expr, path []*pg.Node, value expr.Expr, where int32) (expr.Expr, error) {
 	if len(path) == 0 {
 		return value, nil
@@ -228,7 +228,7 @@ func (b *Binder) assignElement(s *scope, rel *desc.Relation, number int16, r *pg
 	}
 	if before >= 0 {
 		whole = out[before].Expr
-	} else if whole, err = b.field(s, s, s.items[0], name, r.Location); err != nil { // of the table that changes, whatever else has such a column
+	} else if whole, err = b.field(s, s, s.items[0], name, r.Location); err != nil { // the target table's column, even if another table has one of this name
 		return nil, err
 	}
 	if value, err = b.assignPart(s, value, rel, number, p, Location(r.Val)); err != nil {

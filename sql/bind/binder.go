@@ -61,9 +61,9 @@ type Options struct {
 	// Positions, if not nil, is shared by the binders of all statements in a text, so that each need not count characters from
 	// its start.
 	Positions *parser.Positions
-	// Backslashes says that standard_conforming_strings is off, which matters to the bodies of functions.
+	// Backslashes is set if standard_conforming_strings is off, which affects the parsing of function bodies.
 	Backslashes bool
-	// NullEquals says that transform_null_equals is on.
+	// NullEquals is set if transform_null_equals is on.
 	NullEquals bool
 	// KeepCasts disables the reading of an INSERT's literals as the types of their columns.
 	KeepCasts bool
@@ -85,7 +85,7 @@ type Options struct {
 	Routine *Routine
 	// Variables has the procedural language's variables that are in scope, or is nil.
 	Variables Variables
-	// Transitions are functions that give the rows of a trigger's transition tables, by name.
+	// Transitions has the functions that return the rows of a trigger's transition tables, by table name.
 	Transitions map[string]*function.Func
 	// VersionsOf, if not 0, is the table whose privileges, row policies and masks apply to those rows.
 	VersionsOf types.OID
@@ -94,7 +94,7 @@ type Options struct {
 	Fills, Expands types.OID
 	// Window, if not nil, restricts the source rows of the continuous aggregate that Expands names.
 	Window *TimeWindow
-	// StoredBuckets makes real-time aggregates stand for their stored rows, whose changes are the ones that are captured.
+	// StoredBuckets makes a real-time aggregate read only its stored rows, since only their changes are captured.
 	StoredBuckets bool
 	// Replica is set if session_replication_role is replica, which decides which rules fire.
 	Replica bool
@@ -188,7 +188,7 @@ type relationColumn struct {
 	need   *logical.Need // the privilege check of its table reference; nil if reading it needs no privilege
 }
 
-// New makes a binder for a text.
+// New returns a Binder for a SQL text.
 func New(sql string, options Options) *Binder {
 	b := &Binder{Options: options, records: map[expr.ColumnID][]logical.Col{}}
 	b.reporter = reporter{sql: sql}
@@ -207,8 +207,7 @@ func (b *Binder) Unchecked() { b.User, b.caller, b.Inline = desc.Superuser, desc
 func (co *coercer) ParamTypes() ([]*types.Type, error) {
 	for i, t := range co.params {
 		if t == nil || t == types.Unknown {
-			// As PostgreSQL: an undetermined parameter that is never used in a
-			// typed place is an error, unless it was declared unknown and stays text.
+			// As in PostgreSQL, a parameter whose type no use determines is an error, unless it was declared unknown and becomes text.
 			return nil, pgerr.Newf(pgerr.IndeterminateDatatype, "could not determine data type of parameter $%d", i+1)
 		}
 	}
@@ -265,7 +264,7 @@ func (b *Binder) statement(node *pg.Node, parent *scope) (*logical.Query, error)
 	return nil, pgerr.Internal("not a query: %T", node.Node)
 }
 
-// change binds INSERT, UPDATE or DELETE as it is written.
+// change binds INSERT, UPDATE or DELETE without applying rules.
 func (b *Binder) change(node *pg.Node, parent *scope) (*logical.Query, error) {
 	switch n := node.Node.(type) {
 	case *pg.Node_InsertStmt:
@@ -321,7 +320,7 @@ type query struct {
 	inWindow    bool
 	keepUnknown bool
 	windows     []namedWindow
-	through     *through      // the view that the change is written to
+	through     *through      // the view that the statement writes to
 	need        *logical.Need // the privilege check on the statement's target
 	sets        []int32       // the locations of set-returning function calls
 	volatile    bool
@@ -441,7 +440,7 @@ func (b *Binder) open(parent *scope, with *pg.WithClause) (*scope, error) {
 	return s, b.with(s, with)
 }
 
-// Names returns the texts of a list of String nodes.
+// Names returns the strings in a list of String nodes.
 func Names(list []*pg.Node) []string {
 	out := make([]string, len(list))
 	for i, n := range list {

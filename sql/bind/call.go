@@ -78,7 +78,7 @@ type mark struct{ noted, sets int }
 
 func (ct *columnTable) mark(s *scope) mark { return mark{len(ct.noted), len(s.q.sets)} }
 
-// callWith is call for arguments that are bound.
+// callWith is like call for arguments that are already bound.
 func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames []string, before mark) (expr.Expr, error) {
 	parts, q := Names(n.Funcname), s.q
 	// WITHIN GROUP: the sort keys are the aggregated arguments.
@@ -249,8 +249,8 @@ func (b *Binder) checkSet(q *query, before int, location int32) error {
 	return b.Errorf(location, pgerr.FeatureNotSupported, "set-returning functions are not allowed in %s", clauseNames[q.clause])
 }
 
-// noSets refuses the set-returning functions that were noted since there were before, of
-// expressions that need not be computed.
+// noSets refuses the set-returning calls that were recorded after the first before. It is for expressions that are evaluated
+// only conditionally.
 func (b *Binder) noSets(q *query, before int, what string) error {
 	if len(q.sets) == before {
 		return nil
@@ -276,7 +276,7 @@ func callToken(name string) (types.OID, expr.Form, bool) {
 	return 0, 0, false
 }
 
-// storedForm gives a call back the form, and a cast the typmod, it was stored with.
+// storedForm restores the form of a stored call, and the typmod of a stored cast.
 func (b *Binder) storedForm(call *expr.Call, name string) {
 	_, form, ok := callToken(name)
 	if !ok {
@@ -290,8 +290,8 @@ func (b *Binder) storedForm(call *expr.Call, name string) {
 	}
 }
 
-// storedRow binds a row of a composite type, "@w16385"(1, x, 2, y): columns that the type
-// lost are left out, and new ones are null.
+// storedRow binds a row of a composite type, "@w16385"(1, x, 2, y). It omits columns that have since been dropped from the
+// type, and new columns are null.
 func (b *Binder) storedRow(s *scope, name string, n *pg.FuncCall) (expr.Expr, bool, error) {
 	form := expr.AsCast
 	oid, ok := token.Row.Read(name)
@@ -326,7 +326,7 @@ func (b *Binder) storedRow(s *scope, name string, n *pg.FuncCall) (expr.Expr, bo
 	return out, true, nil
 }
 
-// usersCast binds a cast that a user made, and may have dropped since.
+// usersCast binds a user-defined cast, which may have been dropped since.
 func (b *Binder) usersCast(s *scope, name string, n *pg.FuncCall) (expr.Expr, bool, error) {
 	for _, kind := range []token.Kind{token.Relabel, token.ImpliedRelabel, token.TextCast, token.ImpliedTextCast} {
 		oid, ok := kind.Read(name)
@@ -373,7 +373,7 @@ func (b *Binder) storedCast(s *scope, name string, n *pg.FuncCall) (expr.Expr, b
 		mod = n.Args[1].GetAConst().GetIval().GetIval()
 	}
 	context := types.Explicit
-	if form == expr.Implied && b.CanCoerce(e.Type(), t, types.Assignment) { // it must not cut the elements of an array
+	if form == expr.Implied && b.CanCoerce(e.Type(), t, types.Assignment) { // it must not truncate the elements of an array
 		context = types.Assignment
 	}
 	out, err := b.Coerce(e, t, mod, context, -1)

@@ -209,8 +209,8 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 	return agg, nil
 }
 
-// outward makes an aggregate of a query around s a column of it. Only the owner needs
-// the columns of the aggregate's arguments.
+// outward turns an aggregate that belongs to a query enclosing s into a column of that query. Only that query needs the columns
+// of the aggregate's arguments.
 func (ct *columnTable) outward(s *scope, owner *query, agg expr.Expr, name string, noted int) expr.Expr {
 	kept := ct.noted[:noted]
 	for _, n := range ct.noted[noted:] {

@@ -16,7 +16,7 @@ import (
 // Some immutable functions have another kernel at later compatibility levels (function.Revision). Sessions of all levels maintain the
 // same rows and indexes, so a definition keeps the kernels with which it was created (decision 002).
 
-// kernelLevel returns the level at which the text that is being bound computes.
+// kernelLevel returns the compatibility level that selects the kernels for the text being bound.
 func (b *Binder) kernelLevel() compat.Level {
 	inBody := b.Routine != nil || b.Variables != nil
 	switch f := b.Origin.Routine; {

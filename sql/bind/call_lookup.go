@@ -15,8 +15,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// findFunction chooses among the functions of a name; nil without error means
-// that the name is a type's and the call a cast.
+// findFunction resolves a call among the functions of a name. It returns nil without an error if the name is a type's and the
+// call is a cast.
 func (rs *overloadResolver) findFunction(s *scope, parts []string, args []expr.Expr, argNames []string, n *pg.FuncCall) (*function.Func, candidate, error) {
 	name := parts[len(parts)-1]
 	var all []*function.Func
@@ -111,18 +111,18 @@ func (rs *overloadResolver) chooseFunction(all []*function.Func, parts []string,
 	return nil, candidate{}, e.WithHint("No %s matches the given name and argument types. You might need to add explicit type casts.", what)
 }
 
-// LookupFunctions lists the functions of a name along the search path: of those with the same
-// arguments, the first.
+// LookupFunctions returns the functions of a name along the search path. Of several with the same argument types it returns the
+// first.
 func (ns *namespace) LookupFunctions(name string) []*function.Func {
 	return ns.lookupFunctions(name, nil)
 }
 
-// lookupFunctions is LookupFunctions without those that skip, if not nil, reports.
+// lookupFunctions is like LookupFunctions, but omits those for which skip returns true. skip may be nil.
 func (ns *namespace) lookupFunctions(name string, skip func(*function.Func) bool) []*function.Func {
 	var all []*function.Func
 	for _, schema := range ns.SearchPath {
 		if schema == ns.TempSchema {
-			continue // nothing there is called without its schema
+			continue // functions in this schema must be qualified
 		}
 		list := ns.Functions.NamedIn(schema, name)
 		if skip != nil {
@@ -198,7 +198,7 @@ func applicable(fn *function.Func, argNames []string, variadicCall bool) (candid
 		if len(c.args) != n {
 			return candidate{}, false
 		}
-		// The parameters given, in order of parameters; arrange puts defaults between.
+		// The supplied arguments, in parameter order. arrange inserts the defaults.
 		return c, true
 	}
 	switch {
@@ -220,7 +220,7 @@ func applicable(fn *function.Func, argNames []string, variadicCall bool) (candid
 	return candidate{}, false
 }
 
-// notation notes how a function was called, for each argument its name or "".
+// notation records the name of each argument of a call, or "" for a positional one.
 func notation(fn *function.Func, argNames []string) *expr.Notation {
 	n := &expr.Notation{}
 	for i, name := range argNames {
@@ -299,7 +299,7 @@ func (b *Binder) arrange(fn *function.Func, c candidate, args []expr.Expr, argNa
 	return args, declared, n.FuncVariadic, nil
 }
 
-// gather makes an array of the spread arguments of a variadic function.
+// gather collects the variadic arguments of a call into an array.
 func (b *Binder) gather(fn *function.Func, args []expr.Expr, want []*types.Type, extra int, location int32) ([]expr.Expr, error) {
 	fixed := len(args) - extra
 	elem := want[fixed]
@@ -326,7 +326,7 @@ func typesOf(args []expr.Expr) []*types.Type {
 	return list
 }
 
-// callText prints a call as errors do: name(types).
+// callText formats a call for an error message: name(types).
 func (rs *overloadResolver) callText(parts []string, args []*types.Type, argNames []string) string {
 	var list []string
 	for i, t := range args {

@@ -2,7 +2,7 @@ package bind
 
 import "datapunk/types"
 
-// candidate is a function or operator that might be meant.
+// candidate is a function or operator that a call may resolve to.
 type candidate struct {
 	args   []*types.Type
 	index  int   // in the caller's list
@@ -10,7 +10,7 @@ type candidate struct {
 	spread bool  // VARIADIC parameters spread over the arguments
 	fill   int   // defaults used
 	order  []int // argument of each parameter, for named notation
-	// several others take the same arguments too.
+	// several is set if another candidate takes the same arguments.
 	several bool
 }
 
@@ -51,8 +51,8 @@ func (c *candidate) argument(i int) int {
 	return i
 }
 
-// best applies PostgreSQL's rules 4.c to 4.f for functions (manual, 10.2 and
-// 10.3); nil means that none or several remain.
+// best applies PostgreSQL's resolution rules 4.c to 4.f (manual, 10.2 and 10.3). It returns nil if no candidate or several
+// remain.
 func (rs *overloadResolver) best(list []candidate, actual []*types.Type) *candidate {
 	n := len(actual)
 	input := make([]*types.Type, n)

@@ -17,7 +17,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// target finds the table of a change and checks that it can be changed.
+// target resolves the target table of a data-modifying statement, and checks that it can be written.
 func (b *Binder) target(s *scope, n *pg.RangeVar, verb string, privilege desc.Privilege) (*logical.TableRef, error) {
 	rel, err := b.Relation(n)
 	if err != nil {
@@ -92,8 +92,7 @@ func (b *Binder) changeable(rel *desc.Relation, location int32, verb string) err
 	return b.Errorf(location, pgerr.WrongObjectType, "\"%s\" is an index", rel.Name)
 }
 
-// written is the table of a change as the statement sees it: with the names and defaults
-// of the view it writes to.
+// written returns the target table as the statement sees it, with the column names and defaults of the view that it writes to.
 func written(q *query, t *logical.TableRef) *desc.Relation {
 	if q.through != nil {
 		return q.through.shape
@@ -101,7 +100,7 @@ func written(q *query, t *logical.TableRef) *desc.Relation {
 	return t.Relation
 }
 
-// targetSource offers the rows that a change meets.
+// targetSource returns the FROM item for the existing rows of the target table.
 func (b *Binder) targetSource(s *scope, t *logical.TableRef, n *pg.RangeVar) *source {
 	if v := s.q.through; v != nil {
 		return b.viewSource(s.q, v, v.old, n)
@@ -129,7 +128,7 @@ func setTarget(q *logical.Query, id expr.ColumnID, e expr.Expr) {
 	}
 }
 
-// assign converts a value to a column's type, as an assignment.
+// assign applies the assignment cast to a column's type.
 func (b *Binder) assign(e expr.Expr, rel *desc.Relation, column int16, at int32) (expr.Expr, error) {
 	c := &rel.Columns[column-1]
 	t := b.Catalog.Type(c.Type)
@@ -142,7 +141,7 @@ func (b *Binder) assign(e expr.Expr, rel *desc.Relation, column int16, at int32)
 	return b.Coerce(e, t, c.Mod, types.Assignment, at)
 }
 
-// defaultOf is a column's default as an expression.
+// defaultOf returns a column's default as an expression.
 func (b *Binder) defaultOf(rel *desc.Relation, column int16) (expr.Expr, error) {
 	c := cmp.Or(b.sharedIdentity(rel, column), &rel.Columns[column-1])
 	t := b.Catalog.Type(c.Type)
@@ -176,8 +175,7 @@ func (b *Binder) nextValue(sequence types.OID, t *types.Type) (expr.Expr, error)
 	return nil, pgerr.Internal("no nextval")
 }
 
-// fullRow gives every live column its value, defaults included, generated ones
-// left out.
+// fullRow returns a value for each column that is neither dropped nor generated, using defaults where necessary.
 func (b *Binder) fullRow(rel *desc.Relation, assigned map[int16]expr.Expr) ([]logical.Assign, error) {
 	var full []logical.Assign
 	for i := range rel.Columns {
@@ -240,7 +238,7 @@ func (b *Binder) newRow(q *query, change *logical.Change) error {
 		}
 		change.Checks = append(change.Checks, logical.CheckExpr{Name: rel.Checks[i].Name, Expr: e})
 	}
-	// The first to fail is named.
+	// An error names the first constraint that fails.
 	slices.SortStableFunc(change.Checks, func(x, y logical.CheckExpr) int { return strings.Compare(x.Name, y.Name) })
 	if q.through != nil {
 		change.Checks = append(change.Checks, q.through.checks()...)
@@ -259,8 +257,8 @@ func (b *Binder) Member(rel *desc.Relation) (*logical.Change, error) {
 	return change, b.newRow(q, change)
 }
 
-// changed opens UPDATE or DELETE: its WITH, the table it changes and the tables it reads
-// besides, which are the items of the scope from the second on.
+// changed begins to bind UPDATE or DELETE: its WITH clause, its target table, and the other tables that it reads. The target is
+// the first item of the scope.
 func (b *Binder) changed(parent *scope, with *pg.WithClause, command logical.Command, verb string, privilege desc.Privilege,
 	table *pg.RangeVar, sources []*pg.Node) (*scope, *logical.Change, error) {
 	s, err := b.open(parent, with)
@@ -295,7 +293,7 @@ func (b *Binder) targetViewRef(s *scope, t *logical.TableRef, n *pg.RangeVar) (l
 		return nil, err
 	}
 	t.Cols = item.(*logical.SubqueryRef).Cols
-	for _, c := range t.Cols { // the same mention as the target
+	for _, c := range t.Cols { // the same table reference as the target
 		b.ofRelation.of(c.ID).need.Privilege = 0
 	}
 	b.mentioned(t.Relation, t.Cols, s.q.need)
@@ -336,8 +334,7 @@ func (b *Binder) deleteStmt(n *pg.DeleteStmt, parent *scope) (*logical.Query, er
 	return q.out, nil
 }
 
-// returning binds RETURNING: over the new row of INSERT and UPDATE, over the old
-// one of DELETE, and over the other items of FROM.
+// returning binds RETURNING, which sees the new row of INSERT and UPDATE or the old row of DELETE, and the other FROM items.
 func (b *Binder) returning(s *scope, table *pg.RangeVar, nodes []*pg.Node, change *logical.Change, others []*source) error {
 	if len(nodes) == 0 {
 		return nil
@@ -385,7 +382,7 @@ func (b *Binder) returning(s *scope, table *pg.RangeVar, nodes []*pg.Node, chang
 	return nil
 }
 
-// ChangeTag is the word for a statement that changes rows, and "" for others.
+// ChangeTag returns the command tag of a data-modifying statement, or "" for any other.
 func ChangeTag(node *pg.Node) string {
 	switch node.Node.(type) {
 	case *pg.Node_InsertStmt:

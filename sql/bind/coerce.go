@@ -36,8 +36,7 @@ func contextRank(c types.CastContext) int {
 	return 2
 }
 
-// toMultirange is the function multirange(anyrange), which does what the constructor of a
-// user's multirange type does.
+// toMultirange is the function multirange(anyrange), which is equivalent to the constructor of a user-defined multirange type.
 const toMultirange types.OID = 4298
 
 // findPath looks for a cast from source to target that the context allows.
@@ -105,7 +104,7 @@ func (rs *overloadResolver) descends(source, target *types.Type) bool {
 	})
 }
 
-// ancestorRow gives a row the columns of a table above its own.
+// ancestorRow converts a row to the row type of one of its table's ancestors.
 func ancestorRow(e expr.Expr, target *types.Type, form expr.Form) expr.Expr {
 	source := e.Type().BaseType()
 	out := &expr.Row{Typing: expr.Of(target), Form: form, Of: e}
@@ -124,8 +123,7 @@ func ancestorRow(e expr.Expr, target *types.Type, form expr.Form) expr.Expr {
 	return out
 }
 
-// sameRow knows the rows of PostgreSQL's own relations, which its functions take without
-// knowing their fields.
+// sameRow recognizes the row types of system relations, which built-in functions accept without knowing their fields.
 func sameRow(source, target *types.Type) bool {
 	if target.Kind != types.Composite || target.Schema != types.PgCatalog {
 		return false
@@ -149,8 +147,7 @@ func (rs *overloadResolver) CanCoerce(source, target *types.Type, context types.
 	return p != noPath
 }
 
-// Coerce converts e to a type and typmod, or fails with PostgreSQL's 42804/42846.
-// A nil result without error does not occur.
+// Coerce converts e to a type and typmod, or fails with SQLSTATE 42804 or 42846. It never returns nil without an error.
 func (co *coercer) Coerce(e expr.Expr, target *types.Type, mod int32, context types.CastContext, location int32) (expr.Expr, error) {
 	if !co.CanCoerce(e.Type(), target, context) {
 		return nil, co.Errorf(location, pgerr.CannotCoerce, "cannot cast type %s to %s", co.FormatType(e.Type()), co.FormatType(target))
@@ -166,7 +163,7 @@ func (co *coercer) Coerce(e expr.Expr, target *types.Type, mod int32, context ty
 	return out, err
 }
 
-// hide makes the cast to a type, below that to its typmod, one that is not printed.
+// hide marks the type cast under a typmod cast as implicit, so that it is not printed.
 func hide(e expr.Expr) {
 	switch c := e.(type) {
 	case *expr.Cast:
@@ -182,7 +179,7 @@ func hide(e expr.Expr) {
 var particular = map[types.OID]bool{types.OIDAnyArray: true, types.OIDAnyRange: true, types.OIDAnyMultirange: true,
 	types.OIDAnyCompatibleArray: true, types.OIDAnyCompatibleRange: true, types.OIDAnyCompatibleMultirange: true}
 
-// convert does the cast to the type; only interval looks at the typmod here.
+// convert casts to the target type. Only interval uses the typmod at this point.
 func (co *coercer) convert(e expr.Expr, target *types.Type, mod int32, context types.CastContext, location int32) (expr.Expr, error) {
 	source := e.Type()
 	if source == target || sameRow(source, target) {
@@ -279,7 +276,7 @@ func (co *coercer) convert(e expr.Expr, target *types.Type, mod int32, context t
 	return nil, pgerr.Internal("no conversion from %s to %s", source.Name, target.Name)
 }
 
-// underDomains is a domain's type under all domains, with its modifier.
+// underDomains returns the base type of a domain, through any nested domains, and its typmod.
 func underDomains(t *types.Type) (*types.Type, int32) {
 	mod := int32(-1)
 	for ; t.Kind == types.Domain; t = t.Base {
@@ -314,8 +311,7 @@ func (co *coercer) fromRecord(e expr.Expr, target, wanted *types.Type, context t
 	return out, nil
 }
 
-// castCall calls a cast function, which may take a typmod and whether the cast is
-// explicit as well.
+// castCall builds the call of a cast function, which may also take a typmod and a flag for explicit casts.
 func (co *coercer) castCall(fn *function.Func, e expr.Expr, typing expr.Typing, mod int32, context types.CastContext) (expr.Expr, error) {
 	if err := cmp.Or(co.supported(fn), co.calls(fn)); err != nil {
 		return nil, err
@@ -340,7 +336,7 @@ func (co *coercer) castCall(fn *function.Func, e expr.Expr, typing expr.Typing, 
 	return &expr.Call{Typing: typing, Func: fn, Args: args, Form: formOf(context)}, nil
 }
 
-// applyMod brings a value to a typmod (PostgreSQL's coerce_type_typmod).
+// applyMod coerces a value to a typmod, like PostgreSQL's coerce_type_typmod.
 func (co *coercer) applyMod(e expr.Expr, target *types.Type, mod int32, context types.CastContext) (expr.Expr, error) {
 	if mod < 0 || e.Mod() == mod || target.Kind == types.Domain {
 		return e, nil
@@ -490,14 +486,14 @@ func (rs *overloadResolver) commonType(list []expr.Expr, what string, locations 
 		best = types.Text
 	}
 	for _, e := range list {
-		if e.Type() != best { // a domain only where all are of it
+		if e.Type() != best { // the result is a domain only if all inputs have that domain
 			return best.BaseType(), nil
 		}
 	}
 	return best, nil
 }
 
-// commonMod is the typmod that all have, else -1.
+// commonMod returns the typmod that all expressions share, or -1.
 func commonMod(list []expr.Expr, t *types.Type) int32 {
 	mod := int32(-1)
 	for i, e := range list {
@@ -530,7 +526,7 @@ func (co *coercer) toCommon(list []expr.Expr, what string, locations []int32) (*
 	return t, nil
 }
 
-// toBool makes a condition of e.
+// toBool coerces e to boolean.
 func (co *coercer) toBool(e expr.Expr, what string, location int32) (expr.Expr, error) {
 	if e.Type() != types.BoolType {
 		if !co.CanCoerce(e.Type(), types.BoolType, types.Assignment) {
@@ -581,12 +577,12 @@ func hasSet(e expr.Expr) bool {
 	return found
 }
 
-// FormatType prints a type as errors do.
+// FormatType formats a type for an error message.
 func (ns *namespace) FormatType(t *types.Type) string {
 	return ns.FormatTypeMod(t, -1)
 }
 
-// FormatTypeMod prints a type with its modifier.
+// FormatTypeMod formats a type with its modifier.
 func (ns *namespace) FormatTypeMod(t *types.Type, mod int32) string {
 	if t.OID < types.FirstUser && t.Schema == types.PgCatalog {
 		return format.TypeName(t, mod)
@@ -616,7 +612,7 @@ func (ns *namespace) FormatTypeMod(t *types.Type, mod int32) string {
 	return name + suffix
 }
 
-// supported refuses a function that is known by name only.
+// supported refuses a function that is in the catalog, but has no implementation.
 func (co *coercer) supported(fn *function.Func) error {
 	if fn.Impl == nil {
 		return pgerr.Unsupported("function %s(%s)", fn.Name, co.FormatTypes(fn.Args))
@@ -624,7 +620,7 @@ func (co *coercer) supported(fn *function.Func) error {
 	return nil
 }
 
-// FormatTypes prints a list of types as errors do.
+// FormatTypes formats a list of types for an error message.
 func (ns *namespace) FormatTypes(list []*types.Type) string {
 	parts := make([]string, len(list))
 	for i, t := range list {

@@ -106,7 +106,7 @@ func (b *Binder) columnRef(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 	return nil, b.Errorf(n.Location, pgerr.SyntaxError, "improper qualified name (too many dotted names): %s", strings.Join(parts, "."))
 }
 
-// wholeRow is t.* or t as a value.
+// wholeRow binds a whole-row reference, t.* or t.
 func (b *Binder) wholeRow(s *scope, parts []string, location int32) (expr.Expr, error) {
 	schema := types.OID(0)
 	if len(parts) > 1 {
@@ -122,8 +122,8 @@ func (b *Binder) wholeRow(s *scope, parts []string, location int32) (expr.Expr, 
 	return b.rowOf(s, level, item, location)
 }
 
-// rowOf makes the row value of a FROM item: a composite for a table, the value
-// itself for a function that returns a scalar, a record else.
+// rowOf returns the row value of a FROM item: a composite for a table, the scalar itself for a scalar function, and otherwise a
+// record.
 func (ct *columnTable) rowOf(s, level *scope, item *source, location int32) (expr.Expr, error) {
 	if f, ok := item.item.(*logical.FunctionRef); ok && len(f.Calls) == 1 && f.Calls[0].Columns == 1 && !f.Ordinality {
 		if e := f.Calls[0].Expr; e.Type().BaseType().Kind != types.Composite && e.Type() != types.Record {
@@ -176,7 +176,7 @@ func (ct *columnTable) rowOf(s, level *scope, item *source, location int32) (exp
 	return r, nil
 }
 
-// markOf is a column that is null only where an outer join gives no row of an item.
+// markOf returns a column that is null only where an outer join has null-extended the item.
 func (ct *columnTable) markOf(s, level *scope, item *source) expr.Expr {
 	var mark *logical.Mark
 	switch f := item.item.(type) {
@@ -249,7 +249,7 @@ func (b *Binder) fieldOf(e expr.Expr, name string, location int32) (expr.Expr, e
 	return nil, b.Errorf(location, pgerr.UndefinedColumn, "column \"%s\" not found in data type %s", name, b.FormatType(e.Type()))
 }
 
-// computed is row.f that is no column but the function f of the row, or nil. node is where the row is written.
+// computed binds row.f as the call f(row), or returns nil if there is no such function. node is the parse node of the row.
 func (b *Binder) computed(s *scope, row expr.Expr, node *pg.Node, name string, before mark) (expr.Expr, error) {
 	if b.stored || len(b.LookupFunctions(name)) == 0 {
 		return nil, nil

@@ -255,8 +255,8 @@ func (b *Binder) distinctPair(s *scope, left, right expr.Expr, not bool, locatio
 	return &expr.Distinct{Typing: expr.Bool(), Call: call, Not: not}, nil
 }
 
-// mostTwice limits the nodes in the first operand of BETWEEN. That appears in two comparisons, so each nested BETWEEN doubles
-// the expression.
+// mostTwice limits the number of nodes in the first operand of BETWEEN. The operand appears in two comparisons, so each nested
+// BETWEEN doubles the expression.
 const mostTwice = 100_000
 
 func (b *Binder) between(s *scope, n *pg.A_Expr) (expr.Expr, error) {
@@ -310,8 +310,8 @@ func (b *Binder) between(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 	return &expr.Or{Typing: expr.Bool(), Args: []expr.Expr{e, f}}, nil
 }
 
-// inList binds x IN (a, b, c): an array test for the items that are constants of one
-// type, and a chain of equalities for the others.
+// inList binds x IN (a, b, c) as an array comparison for the constant items of one type, and a chain of equalities for the
+// others.
 func (b *Binder) inList(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 	not := Names(n.Name)[0] == "<>"
 	left, err := b.expr(s, n.Lexpr)
@@ -373,7 +373,7 @@ func ofNoRow(e expr.Expr) bool {
 	return len(set) == 0 && !expr.HasSubquery(e)
 }
 
-// listedConstants makes an array of those items. It is nil unless there are several, and they have a type in common with left.
+// listedConstants returns an array of the constant items, or nil unless there are several that have a common type with left.
 func (b *Binder) listedConstants(left expr.Expr, items []expr.Expr, nodes []*pg.Node) (*expr.Array, error) {
 	all, places := []expr.Expr{left}, []int32(nil)
 	for i, e := range items {
@@ -631,7 +631,7 @@ func VisibleTargets(q *logical.Query) []logical.Target {
 	return out
 }
 
-// targetColumn is an output column as seen from outside its query.
+// targetColumn returns an output column as the enclosing query sees it.
 func targetColumn(t logical.Target) *expr.Column {
 	return &expr.Column{Typing: expr.Typing{T: t.Expr.Type(), M: t.Expr.Mod(), C: t.Expr.Collation()}, ID: t.ID, Name: t.Name}
 }

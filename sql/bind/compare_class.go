@@ -74,12 +74,12 @@ func (b *Binder) classes() function.Classes {
 	return b.defaultClasses
 }
 
-// ComparesByClass reports whether the exception applies to a type.
+// ComparesByClass reports whether a type's default B-tree class has its own comparison function.
 func (b *Binder) ComparesByClass(t *types.Type) bool {
 	return b.ownComparison(t) != 0 || b.PartsCompareByClass(t)
 }
 
-// PartsCompareByClass reports whether the exception applies to the elements or fields of a type.
+// PartsCompareByClass is like ComparesByClass for the elements or fields of a type.
 func (b *Binder) PartsCompareByClass(t *types.Type) bool {
 	switch t = t.BaseType(); {
 	case t == types.Record:
@@ -90,7 +90,7 @@ func (b *Binder) PartsCompareByClass(t *types.Type) bool {
 	return slices.ContainsFunc(t.Fields, func(f types.Field) bool { return b.ComparesByClass(f.Type) })
 }
 
-// partsByClass is PartsCompareByClass for an expression, which may tell the fields of a record.
+// partsByClass is like PartsCompareByClass for an expression, from which the fields of a record may be known.
 func (b *Binder) partsByClass(e expr.Expr) bool {
 	row, ok := e.(*expr.Row)
 	if !ok {
@@ -104,7 +104,7 @@ func (b *Binder) partsByClass(e expr.Expr) bool {
 	})
 }
 
-// classOrder returns the order that labels the values of e, or nil if no exception applies.
+// classOrder returns the order that labels the values of e, or nil if they have a built-in order.
 func (b *Binder) classOrder(e expr.Expr) *sortlabel.Order {
 	if compare := b.inexactKey(e.Type()); compare != 0 {
 		return b.orderOf(e.Type(), compare)
@@ -176,7 +176,7 @@ func (b *Binder) applyClasses(call *expr.Call) error {
 	return nil
 }
 
-// checkExtreme refuses min and max of arrays and rows to whose parts the exception applies.
+// checkExtreme refuses min and max of arrays and rows whose parts compare by an operator class.
 func (b *Binder) checkExtreme(f *function.Func, args []expr.Expr) error {
 	if f.Kind == function.Aggregate && f.IsBuiltin() && (f.Name == "min" || f.Name == "max") && b.partsByClass(args[0]) {
 		return b.refuseExecution(b.ErrByClass(f.Name+"()", args[0].Type()).WithHint("Use ORDER BY and LIMIT."))
@@ -184,7 +184,7 @@ func (b *Binder) checkExtreme(f *function.Func, args []expr.Expr) error {
 	return nil
 }
 
-// ErrByClass is the error for a construct that cannot follow the exception.
+// ErrByClass returns the error for a construct that cannot use the comparison function of an operator class.
 func (b *Binder) ErrByClass(what string, t *types.Type) *pgerr.Error {
 	return pgerr.Unsupported("%s on type %s", what, b.FormatType(t)).
 		WithDetail("Its values compare by a user-defined operator class.")

@@ -17,7 +17,7 @@ import (
 	"datapunk/types/format"
 )
 
-// TimeWindow has the literals of the first time and of the first one after it; "" is an open end.
+// TimeWindow is a half-open range of time, given by the literals of its bounds. An empty string is an unbounded end.
 type TimeWindow struct{ From, To string }
 
 // readsRealTime reports whether a reference to a continuous aggregate also computes the buckets above its watermark. A masked role

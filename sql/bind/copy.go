@@ -139,7 +139,7 @@ func usesColumn(e expr.Expr, id expr.ColumnID) bool {
 	return set[id]
 }
 
-// copyColumns are the columns of a COPY: those listed, or all but generated ones.
+// copyColumns returns the columns of a COPY: those listed, or else all that are not generated.
 func (b *Binder) copyColumns(rel *desc.Relation, n *pg.CopyStmt) ([]int16, error) {
 	var out []int16
 	if len(n.Attlist) == 0 {
@@ -169,7 +169,7 @@ func (b *Binder) copyColumns(rel *desc.Relation, n *pg.CopyStmt) ([]int16, error
 	return out, nil
 }
 
-// CopyTo binds COPY table TO as a SELECT of its columns, which it gives besides the error as CopyFrom does.
+// CopyTo binds COPY table TO as a SELECT of its columns. Like CopyFrom, it may return the query along with an error.
 func (b *Binder) CopyTo(n *pg.CopyStmt) (*logical.Query, error) {
 	b.Inline = true
 	if n.Query != nil {
@@ -190,7 +190,7 @@ func (b *Binder) CopyTo(n *pg.CopyStmt) (*logical.Query, error) {
 	if rel.Kind == desc.ViewKind && rel.View != nil || rel.Source != nil {
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "cannot copy from %s \"%s\"", strings.TrimSuffix(RelKindPlurals[rel.Kind], "s"), rel.Name).WithHint("Try the COPY (SELECT ...) TO variant.")
 	}
-	if holds, refused := b.secured(rel, false); rel.Partition != nil && !holds && refused == nil { // policies make a query of it, which may read a table without rows
+	if holds, refused := b.secured(rel, false); rel.Partition != nil && !holds && refused == nil { // with policies, COPY runs as a query, which may also read a table without storage
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "cannot copy from partitioned table \"%s\"", rel.Name).WithHint("Try the COPY (SELECT ...) TO variant.")
 	}
 	q := b.newQuery(nil)

@@ -10,8 +10,9 @@ import (
 	"datapunk/types"
 )
 
-// An expression takes its collation from its operands (manual, 24.2.2). One that is written with COLLATE wins, then any but the
-// default. Where two of the latter differ the expression has types.NoCollation, which is an error for whatever needs one.
+// An expression takes its collation from its operands (manual, 24.2.2). An explicit COLLATE takes precedence, and then any
+// collation but the default. If two implicit ones conflict, the expression has types.NoCollation, which is an error wherever a
+// collation is needed.
 
 // collate completes a call with the collation and operator classes of its arguments, and the kernel of the session's level.
 func (b *Binder) collate(call *expr.Call, location int32) error {
@@ -45,7 +46,7 @@ func (cl *collator) collatingArguments(call *expr.Call) []expr.Expr {
 	return written
 }
 
-// collated gives e the collation its operands agree on.
+// collated sets the collation of e to the one derived from its operands.
 func (cl *collator) collated(e expr.Expr, args []expr.Expr) (expr.Expr, error) {
 	if !e.Type().Collatable() {
 		return e, nil

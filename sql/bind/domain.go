@@ -16,7 +16,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// DomainValue is the column that VALUE is in a domain's stored checks. It has the collation of the base type.
+// DomainValue returns the column that represents VALUE in a domain's stored checks. It has the collation of the base type.
 func DomainValue(s catalog.Snapshot, def *desc.DomainDef) []logical.Col {
 	const first = expr.ColumnID(1 << 20)
 	base := s.Type(def.Base)

@@ -28,7 +28,7 @@ func (b *Binder) functionFrom(s *scope, node *pg.Node, coldefs []*pg.Node) (expr
 	if !b.readsFiles(call) {
 		return b.expr(s, node)
 	}
-	if !b.stored && b.LookupFunctions(Names(call.Funcname)[0]) != nil { // a user's own
+	if !b.stored && b.LookupFunctions(Names(call.Funcname)[0]) != nil { // a user-defined function
 		b.tried = call
 		if e, err := b.expr(s, node); !pgerr.Is(err, pgerr.UndefinedFunction) {
 			return e, err
@@ -42,7 +42,7 @@ func (b *Binder) readsFiles(call *pg.FuncCall) bool {
 	return call != nil && b.Files != nil && len(call.Funcname) == 1 && b.Files.Reads(Names(call.Funcname)[0])
 }
 
-// misplaced is the error of such a call elsewhere than in FROM, where no function has its name.
+// misplaced returns the error for a call of a file function outside FROM, if no ordinary function has its name.
 func (b *Binder) misplaced(call *pg.FuncCall, err error) error {
 	if !pgerr.Is(err, pgerr.UndefinedFunction) || call == b.tried || !b.readsFiles(call) {
 		return err

@@ -176,7 +176,7 @@ func (b *Binder) tableRef(q *query, rel *desc.Relation, n *pg.RangeVar) (*logica
 		}
 		if numbered != nil {
 			name, aliased = numbered[int16(i+1)].name, numbered[int16(i+1)].aliased
-		} else if b.stored { // the table of a change
+		} else if b.stored { // the target of a data-modifying statement
 			name = token.ColumnName(int16(i + 1))
 		}
 		live++
@@ -196,7 +196,7 @@ func (b *Binder) tableRef(q *query, rel *desc.Relation, n *pg.RangeVar) (*logica
 	return t, nil
 }
 
-// storedName is a column's name in a stored query, and whether it came from an alias rather than from the table.
+// storedName returns a column's name in a stored query, and whether it came from an alias rather than from the table.
 type storedName struct {
 	name    string
 	aliased bool
@@ -259,7 +259,7 @@ func (b *Binder) viewRef(s *scope, rel *desc.Relation, n *pg.RangeVar) (logical.
 		name, aliased := rel.Columns[i].Name, false
 		if numbered != nil {
 			name, aliased = numbered[int16(i+1)].name, numbered[int16(i+1)].aliased
-		} else if b.stored { // that of a change
+		} else if b.stored { // the target of a data-modifying statement
 			name = token.ColumnName(int16(i + 1))
 		} else if i < len(aliases) {
 			name, aliased = aliases[i], true
@@ -279,7 +279,7 @@ func (b *Binder) viewRef(s *scope, rel *desc.Relation, n *pg.RangeVar) (logical.
 	return src.item, err
 }
 
-// View binds the query of a view to be shown. Of the views that it reads the columns are enough.
+// View binds the query of a view for printing. The views that it reads are not expanded.
 func (b *Binder) View(rel *desc.Relation) (*logical.Query, error) {
 	b.outline = true
 	return b.openView(rel)
@@ -297,10 +297,10 @@ func (b *Binder) outlineOf(rel *desc.Relation) *logical.Query {
 	return q.out
 }
 
-// maxViewDepth bounds views over views.
+// maxViewDepth limits the nesting of views.
 const maxViewDepth = 500
 
-// deeper refuses to bind one more stored text within the others.
+// deeper fails if another stored definition would exceed the limit on nesting.
 func (rp *reporter) deeper() error {
 	if rp.viewDepth >= maxViewDepth {
 		return pgerr.TooDeep()
@@ -450,7 +450,7 @@ func (ns *namespace) Named(n *pg.RangeVar) (*desc.Relation, error) {
 	return nil, err
 }
 
-// FindRelation finds a relation, nil if there is none.
+// FindRelation returns the relation of a name, or nil.
 func (ns *namespace) FindRelation(n *pg.RangeVar) (*desc.Relation, error) {
 	if n.Catalogname != "" && n.Catalogname != ns.Database {
 		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "cross-database references are not implemented: \"%s.%s.%s\"", n.Catalogname, n.Schemaname, n.Relname)

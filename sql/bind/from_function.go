@@ -101,11 +101,11 @@ func (b *Binder) looksBeside(s *scope, call expr.Expr) bool {
 	return false
 }
 
-// functionNames are the column aliases of functions in a stored query, by call and number
+// functionNames has the column aliases of the functions in a stored query, by call and column number
 // (logical.FunctionCall.Numbers).
 type functionNames map[token.Place]string
 
-// functionAliases reads them. It is nil if there are none.
+// functionAliases parses the column aliases of a stored function item. It returns nil if there are none.
 func (b *Binder) functionAliases(aliases []string) functionNames {
 	if !b.stored {
 		return nil
@@ -126,7 +126,7 @@ func (f functionNames) give(call int, of *logical.FunctionCall, cols []logical.C
 	}
 }
 
-// inPlace is a function in FROM as the subquery that its body is.
+// inPlace replaces a function in FROM by its body, as a subquery.
 func (b *Binder) inPlace(s *scope, q *logical.Query, f *logical.FunctionRef, row *types.Type, cols []logical.Col, aliases []string) (logical.FromItem, error) {
 	if len(aliases) > len(cols) {
 		return nil, pgerr.Newf(pgerr.InvalidColumnReference, "table \"%s\" has %d columns available but %d columns specified", f.Alias, len(cols), len(aliases))

@@ -115,7 +115,7 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 			}
 		default:
 			value = pair[0]
-			if _, plain := pair[1].(*expr.Column); plain && j.Kind == logical.Inner { // rather one that needs no cast
+			if _, plain := pair[1].(*expr.Column); plain && j.Kind == logical.Inner { // prefer the side that needs no cast
 				if _, plain := value.(*expr.Column); !plain {
 					value = pair[1]
 				}
@@ -136,7 +136,7 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 	if quals != nil {
 		saved := s.q.clause
 		s.q.clause = inJoin
-		// Only the two sides (and outer queries) may be mentioned.
+		// The condition may reference only the two sides and outer queries.
 		inner := &scope{parent: s.parent, q: s.q, ctes: s.ctes, hidden: s.hidden}
 		for i, item := range s.items {
 			copied := *item
@@ -161,7 +161,7 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 		}
 	}
 	if len(using) > 0 {
-		// The merged columns come first; the sides keep theirs under their names only.
+		// The merged columns come first. Each side's own columns remain accessible only by qualified names.
 		rest := &source{visible: true, reach: true, exprs: map[expr.ColumnID]expr.Expr{}}
 		for _, side := range [][]sideCol{leftCols, rightCols} {
 			for _, c := range side {

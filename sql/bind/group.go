@@ -36,7 +36,7 @@ func (b *Binder) groupBy(s *scope, n *pg.SelectStmt) error {
 			sets = these
 			continue
 		}
-		// Several items multiply.
+		// Several items form the cross product of their sets.
 		var product [][]int
 		for _, x := range sets {
 			for _, y := range these {
@@ -191,7 +191,7 @@ func (b *Binder) groupKeys(s *scope, named *outputKeys, node *pg.Node) ([]int, e
 		return nil, err
 	}
 	if len(q.out.Targets) > before {
-		q.out.Targets = q.out.Targets[:before] // no need of a hidden output
+		q.out.Targets = q.out.Targets[:before] // no junk target is needed
 	} else {
 		q.out.Targets[place].Expr = e
 	}
@@ -211,7 +211,7 @@ func (b *Binder) groupKeys(s *scope, named *outputKeys, node *pg.Node) ([]int, e
 	if err := b.groupable(e, Location(node)); err != nil {
 		return nil, err
 	}
-	if place >= before { // an expression means the first output that shows it
+	if place >= before { // an expression refers to the first output that equals it
 		place = slices.IndexFunc(q.out.Targets, func(t logical.Target) bool { return expr.Equal(t.Expr, e) })
 	}
 	for i, g := range q.out.GroupBy {
@@ -223,8 +223,8 @@ func (b *Binder) groupKeys(s *scope, named *outputKeys, node *pg.Node) ([]int, e
 	return []int{len(q.out.GroupBy) - 1}, nil
 }
 
-// outputKeys are the outputs that the keys of GROUP BY name, -1 for none. In grouping sets two outputs are two keys though they show
-// the same: one may be null where the other is not.
+// outputKeys has the output that each GROUP BY key names, or -1. With grouping sets, two equal outputs are distinct keys, since
+// one may be null where the other is not.
 type outputKeys struct {
 	places []int
 	apart  bool
@@ -293,7 +293,7 @@ func (q *query) shareGrouped() {
 	}
 	var share func(e expr.Expr) expr.Expr
 	share = func(e expr.Expr) expr.Expr {
-		if nodes(e, largest+1) <= largest { // else it is none of them, and need not be printed
+		if nodes(e, largest+1) <= largest { // a larger output matches no grouping expression, and need not be printed
 			if !expr.HasSubquery(e) {
 				return e
 			}
@@ -386,7 +386,7 @@ func (c *groupCheck) check(e expr.Expr) error {
 	return bad
 }
 
-// typed finds the full column of an id among the FROM items.
+// typed finds the column with an ID among the FROM items.
 func (c *groupCheck) typed(col *expr.Column) *expr.Column {
 	eachSource(c.q.out.From, func(_ logical.FromItem, cols []logical.Col) {
 		for i := range cols {
@@ -514,7 +514,7 @@ func eachSource(items []logical.FromItem, fn func(logical.FromItem, []logical.Co
 	}
 }
 
-// nodes counts the nodes of an expression, up to most.
+// nodes counts the nodes of an expression, and stops at most.
 func nodes(e expr.Expr, most int) (n int) {
 	expr.Walk(e, func(expr.Expr) bool {
 		n++

@@ -5,8 +5,8 @@ import (
 	"datapunk/sql/logical"
 )
 
-// GroupRewrite changes a query that groups by a call of an extension's function. It applies to queries that will run, never to
-// those that are stored. newID allots a column.
+// GroupRewrite rewrites a query that groups by a call of an extension's function. It applies to queries that will run, never to
+// those that are stored. newID allocates a column ID.
 type GroupRewrite func(o *Options, q *logical.Query, call *expr.Call, newID func() expr.ColumnID) error
 
 var groupRewrites = map[string]GroupRewrite{}

@@ -60,7 +60,7 @@ func (rs *overloadResolver) exactOperator(name string, schema types.OID, left, r
 	return nil
 }
 
-// usingOperator is the equality of two columns of a stored USING, of those that its alias names; nil if it names none for them.
+// usingOperator returns the equality operator that the alias of a stored USING clause names for two columns, or nil.
 func (rs *overloadResolver) usingOperator(alias *pg.Alias, left, right *types.Type) *function.Operator {
 	if !rs.stored || rs.exactOperator("=", types.PgCatalog, left, right) != nil {
 		return nil

@@ -37,7 +37,7 @@ func (b *Binder) inlined(s *scope, c *expr.Call) expr.Expr {
 	if !b.inlinable(f) || f.ReturnsSet || c.T == types.Record {
 		return nil
 	}
-	// Inlining decides how often an argument is evaluated, so it cannot be switched off if that shows.
+	// Inlining determines how often an argument is evaluated, so it cannot be disabled where that is observable.
 	if b.KeepCalls && !b.inlineBuiltins && !slices.ContainsFunc(c.Args, func(a expr.Expr) bool { return !logical.EffectsOf(a).Restrictable() }) {
 		return nil
 	}
@@ -64,7 +64,7 @@ func (b *Binder) inlined(s *scope, c *expr.Call) expr.Expr {
 	return e
 }
 
-// standsFor is e with another collation; nil if it would compare otherwise by that.
+// standsFor returns e with another collation, or nil if that would change how it compares.
 func standsFor(e expr.Expr, collation types.OID) expr.Expr {
 	own := CollationOf(e)
 	if own == 0 || own == collation {

@@ -44,7 +44,7 @@ func (b *Binder) insertStmt(n *pg.InsertStmt, parent *scope) (*logical.Query, er
 	if err != nil {
 		return nil, err
 	}
-	unreached := b.targetSource(s, t, n.Relation) // which errors speak of
+	unreached := b.targetSource(s, t, n.Relation) // only for error messages
 	unreached.reach = false
 	outside := &scope{parent: s.parent, q: s.q, ctes: s.ctes, later: s.later, items: []*source{unreached}}
 	source, exprs, err := b.insertSource(outside, n, rel, columns, where, parts)
@@ -96,7 +96,7 @@ func (b *Binder) insertStmt(n *pg.InsertStmt, parent *scope) (*logical.Query, er
 	return q.out, nil
 }
 
-// overriding are the words of OVERRIDING … VALUE.
+// overriding has the keywords of OVERRIDING … VALUE.
 var overriding = map[pg.OverridingKind]string{pg.OverridingKind_OVERRIDING_SYSTEM_VALUE: "SYSTEM", pg.OverridingKind_OVERRIDING_USER_VALUE: "USER"}
 
 // insertedRow returns the value of every column in a new row. exprs are the values of the listed columns.
@@ -266,7 +266,7 @@ func (b *Binder) insertSource(s *scope, n *pg.InsertStmt, rel *desc.Relation, co
 			if defaults == len(rows) || overridden && defaults > 0 {
 				exprs[c] = &expr.Default{Typing: expr.Of(types.Unknown)}
 				for r := range rows {
-					if !b.rule { // which keeps the word
+					if !b.rule { // a stored rule keeps the keyword DEFAULT
 						rows[r][c] = expr.NullConst(t)
 					}
 				}
@@ -339,7 +339,7 @@ func (b *Binder) insertSource(s *scope, n *pg.InsertStmt, rel *desc.Relation, co
 	return q, exprs, nil
 }
 
-// assignRow brings the values of a row to the types of their columns; DEFAULT stays.
+// assignRow coerces the values of a row to the types of their columns. It leaves DEFAULT unchanged.
 func (b *Binder) assignRow(s *scope, row []expr.Expr, items []*pg.Node, rel *desc.Relation, columns []int16, parts []*part) (err error) {
 	for i, e := range row {
 		if _, ok := e.(*expr.Default); ok {
@@ -352,7 +352,7 @@ func (b *Binder) assignRow(s *scope, row []expr.Expr, items []*pg.Node, rel *des
 	return nil
 }
 
-// insertWidth checks that there are as many values, got of them, as columns in the list.
+// insertWidth checks that the number of values, got, matches the column list.
 func (b *Binder) insertWidth(list []*pg.Node, where []int32, got int, values []*pg.Node) error {
 	switch {
 	case got > len(where):
@@ -372,7 +372,7 @@ func (b *Binder) onConflict(s *scope, insert *pg.InsertStmt, change *logical.Cha
 	if err := b.conflictAction(s, insert, change); err != nil {
 		return err
 	}
-	// A statement that is only checked or kept may come before its index, as functions do in a dump.
+	// A statement that is only checked or stored may precede its index, as functions do in a dump.
 	if change.Conflict.Unmatched = insert.OnConflictClause.Infer != nil && len(change.Conflict.Indexes) == 0; b.Inline && change.Conflict.Perhaps == nil {
 		return change.Conflict.Err()
 	}

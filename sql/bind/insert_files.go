@@ -13,7 +13,7 @@ import (
 
 // insertSelect binds the query of an INSERT into some columns, of which listed are named in the statement.
 //
-// INSERT assigns by position, so the Hive partition keys that * adds unasked have to meet columns of their own names.
+// INSERT assigns by position, so each Hive partition key that * adds implicitly must be assigned to the column of its name.
 func (b *Binder) insertSelect(sel *pg.SelectStmt, s *scope, rel *desc.Relation, columns []int16, listed int) (*logical.Query, error) {
 	q, err := b.selectStmt(sel, s)
 	if err != nil || b.hiveKeys == nil || !selectsStar(sel) || listed == len(VisibleTargets(q)) {

@@ -100,7 +100,7 @@ func unlockableView(name string) error {
 	return pgerr.Newf(pgerr.WrongObjectType, "cannot lock rows in materialized view \"%s\"", name)
 }
 
-// unlockable is the error for a query whose rows are not those of tables.
+// unlockable returns the error for a locking clause on a query whose rows do not correspond to table rows.
 func unlockable(q *logical.Query, aggregates, sets bool, text string) error {
 	what := ""
 	switch {

@@ -37,12 +37,12 @@ func (b *Binder) masksOf(rel *desc.Relation) mask.Rules {
 	return p.Of(rel)
 }
 
-// maskedWrite is the error for a change of a relation with masks, whose constraints and triggers would see raw values.
+// maskedWrite returns the error for a write to a masked relation, whose constraints and triggers would see raw values.
 func maskedWrite(rel *desc.Relation) error {
 	return pgerr.Newf(pgerr.InsufficientPrivilege, "a masked role cannot change relation \"%s\"", rel.Name).WithDetail("The relation has masked columns.")
 }
 
-// applyMasks makes src, which reads rel, offer the masked columns instead.
+// applyMasks replaces the columns of src, which reads rel, by their masked values.
 func (b *Binder) applyMasks(q *query, rel *desc.Relation, src *source, need *logical.Need) error {
 	rules := b.masksOf(rel)
 	if len(rules) == 0 {
@@ -183,7 +183,7 @@ func checkMaskFunctions(e expr.Expr) (err error) {
 	return err
 }
 
-// conceal gives a mask the typing of its column, and keeps its errors, which may quote raw values, from the reader.
+// conceal casts a mask to its column's type, and hides its errors from the reader, since they may quote raw values.
 func conceal(e expr.Expr, rel *desc.Relation, c logical.Col) expr.Expr {
 	name := expr.NewConst(types.Text, rel.Name+"."+rel.Columns[c.Number-1].Name)
 	return &expr.Call{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, Func: expr.Masked, Args: []expr.Expr{e, name}}

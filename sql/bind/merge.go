@@ -12,8 +12,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// mergeStmt binds MERGE: a join of the table and the source, an outer one if unmatched rows
-// of either are acted on, and the clauses for its rows.
+// mergeStmt binds MERGE as a join of the target and the source, with the WHEN clauses for its rows. The join is an outer join
+// if a clause acts on unmatched rows.
 func (b *Binder) mergeStmt(n *pg.MergeStmt, parent *scope) (*logical.Query, error) {
 	if n.WithClause.GetRecursive() {
 		return nil, pgerr.New(pgerr.SyntaxError, "WITH RECURSIVE is not supported for MERGE statement")
@@ -152,11 +152,11 @@ var matchKinds = map[pg.MergeMatchKind]logical.MatchKind{
 	pg.MergeMatchKind_MERGE_WHEN_NOT_MATCHED_BY_SOURCE: logical.NotMatchedBySource,
 }
 
-// clausesNeed is the privileges that the clauses need, and the join that gives their rows.
+// clausesNeed returns the privileges that the WHEN clauses need, and the kind of join that produces their rows.
 func clausesNeed(whens []*pg.Node) (desc.Privilege, logical.JoinKind, error) {
 	var needs desc.Privilege
 	kind := logical.Inner
-	last := map[pg.MergeMatchKind]bool{} // a clause without a condition was there
+	last := map[pg.MergeMatchKind]bool{} // an unconditional clause of this kind was seen
 	for _, node := range whens {
 		w := node.GetMergeWhenClause()
 		if last[w.MatchKind] {

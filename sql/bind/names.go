@@ -48,7 +48,7 @@ func (b *Binder) noArgs(name string) *function.Func {
 	return nil
 }
 
-// UseRelation notes that the statement reads or writes a relation under a lock.
+// UseRelation records that the statement reads or writes a relation under a lock.
 func (ac *accessTracker) UseRelation(oid types.OID, mode kv.Mode) {
 	if ac.defining && ac.viewDepth > 0 {
 		return
@@ -85,7 +85,7 @@ func (ac *accessTracker) useFamily(rel *desc.Relation, inherit bool, mode kv.Mod
 	}
 }
 
-// Parameter binds an argument of EXECUTE to the type of the parameter it is for.
+// Parameter binds an argument of EXECUTE, and coerces it to its parameter's type.
 func (b *Binder) Parameter(node *pg.Node, number int, t *types.Type) (expr.Expr, error) {
 	q := &query{out: &logical.Query{}, outer: map[expr.ColumnID]bool{}, clause: inExecuteParam}
 	e, err := b.expr(&scope{q: q, noOuter: true}, node)
@@ -131,11 +131,11 @@ func (b *Binder) systemExpr(text string) (expr.Expr, error) {
 	return e, err
 }
 
-// firstStored is the first of the columns that stored expressions are bound over.
+// firstStored is the first ID of the columns over which stored expressions are bound.
 const firstStored = expr.ColumnID(1 << 20)
 
-// StoredColumns are a relation's columns, dropped ones too, as its stored expressions are
-// bound over them: in order, with ids past every one that binding allots.
+// StoredColumns returns the columns over which a relation's stored expressions are bound, including dropped ones. Their IDs are
+// greater than any that a Binder allocates.
 func StoredColumns(r *desc.Relation, typeOf func(types.OID) *types.Type) []logical.Col {
 	cols := make([]logical.Col, len(r.Columns))
 	for i := range cols {
@@ -145,7 +145,7 @@ func StoredColumns(r *desc.Relation, typeOf func(types.OID) *types.Type) []logic
 	return cols
 }
 
-// ShownColumns are these for an expression that is to be shown, with tableoid as the last.
+// ShownColumns is like StoredColumns for an expression that will be printed. It appends tableoid.
 func ShownColumns(r *desc.Relation, typeOf func(types.OID) *types.Type) []logical.Col {
 	cols, table := StoredColumns(r, typeOf), systemColumns[0]
 	table.ID, table.Number, table.Hidden = firstStored+expr.ColumnID(len(cols)), desc.TableColumn, false
@@ -162,7 +162,7 @@ func (b *Binder) Stored(text string, cols []logical.Col) (expr.Expr, error) {
 	return b.storedNode(node, cols)
 }
 
-// StoredList binds several stored expressions, with commas between them.
+// StoredList binds a comma-separated list of stored expressions.
 func (b *Binder) StoredList(text string, cols []logical.Col) ([]expr.Expr, error) {
 	nodes, err := parser.StoredExprs(text)
 	list := make([]expr.Expr, len(nodes))
@@ -204,6 +204,6 @@ func (b *Binder) storedNode(node *pg.Node, cols []logical.Col) (expr.Expr, error
 	return e, err
 }
 
-// RelKindPlurals are the kinds of relation that PostgreSQL rejects something for.
+// RelKindPlurals has the plural name of each relkind, for error messages.
 var RelKindPlurals = map[desc.RelKind]string{desc.Table: "tables", desc.ViewKind: "views", desc.MatView: "materialized views", desc.Index: "indexes",
 	desc.SequenceKind: "sequences", desc.CompositeRel: "composite types", desc.ForeignTable: "foreign tables"}

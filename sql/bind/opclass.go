@@ -20,10 +20,10 @@ import (
 // Keys are stored in an order-preserving encoding. A user's operator class shares it if its operators are those of a built-in
 // class. For any other B-tree or hash class, the index stores keys that its support function derives (index/opclass).
 
-// MethodLimits are the most operators and functions of the access methods' classes; 0 operators: any number.
+// MethodLimits has the maximum numbers of operators and functions in a class of each access method. 0 operators means no limit.
 var MethodLimits = map[string][2]int32{"btree": {5, 5}, "hash": {1, 3}, "gist": {0, 11}, "gin": {0, 7}, "spgist": {0, 7}, "brin": {0, 15}}
 
-// HasClasses reports whether a method exists that users may define operator classes for.
+// HasClasses reports whether users may define operator classes for an access method.
 func (ns *namespace) HasClasses(method string) bool {
 	return MethodLimits[method] != [2]int32{} || access.OfExtension(method) && system.IndexMethod(ns.Catalog, method) != 0
 }
@@ -101,12 +101,12 @@ func (rs *overloadResolver) SetOperatorClass(k *desc.IndexKey, c *desc.OperatorC
 	return nil
 }
 
-// UnsupportedClass is the error for a key that needs the operators of a built-in class.
+// UnsupportedClass returns the error for an index key that needs the operators of a built-in class.
 func UnsupportedClass(name string) error {
 	return pgerr.Unsupported("a key by operator class \"%s\", whose operators are those of no built-in one,", name)
 }
 
-// deriveKey makes an index key one that support function 1 of its class derives. name is IndexKey.OpClassName.
+// deriveKey makes an index store the keys that support function 1 of its class derives. name is IndexKey.OpClassName.
 func (rs *overloadResolver) deriveKey(k *desc.IndexKey, c *desc.OperatorClass, name string) error {
 	oid := c.FunctionFor(1, c.Input)
 	if family, ok := rs.Catalog.Get(desc.ClassOpFamily, c.Family).(*desc.OperatorFamily); ok && oid == 0 {

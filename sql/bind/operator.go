@@ -13,8 +13,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// OperatorName takes apart [schema.]op; a stored expression's schema is a token of
-// the operator itself. Otherwise the name keeps its schema.
+// OperatorName splits [schema.]op. In a stored expression the qualifier is a token that identifies the operator. Otherwise the
+// returned name keeps its schema.
 func (ns *namespace) OperatorName(list []*pg.Node, location int32) (string, *function.Operator, error) {
 	parts := Names(list)
 	name := parts[len(parts)-1]
@@ -30,7 +30,7 @@ func (ns *namespace) OperatorName(list []*pg.Node, location int32) (string, *fun
 	return strings.Join(parts, "."), nil, err
 }
 
-// bareOperator is an operator's name without its schema.
+// bareOperator returns an operator's name without its schema.
 func bareOperator(name string) string { return name[strings.LastIndexByte(name, '.')+1:] }
 
 // operatorsNamed returns the operators with a name: in its schema if it is qualified, and otherwise along the search path,
@@ -39,7 +39,7 @@ func (ns *namespace) operatorsNamed(name string) []*function.Operator {
 	return ns.operatorsExcept(name, nil)
 }
 
-// operatorsExcept is operatorsNamed without those that skip, if not nil, reports.
+// operatorsExcept is like operatorsNamed, but omits those for which skip returns true. skip may be nil.
 func (ns *namespace) operatorsExcept(name string, skip func(*function.Operator) bool) []*function.Operator {
 	path := ns.SearchPath
 	if i := strings.LastIndexByte(name, '.'); i >= 0 {
@@ -94,7 +94,7 @@ func (rs *overloadResolver) ownOperator(name string, t *types.Type, location int
 }
 
 func (rs *overloadResolver) chooseOperator(all []*function.Operator, name string, left, right *types.Type, location int32) (*function.Operator, error) {
-	// An exact match, an unknown side taking the other's type.
+	// Look for an exact match, assuming that an unknown operand has the other's type.
 	l, r := left, right
 	if left != nil {
 		if l == types.Unknown && r != types.Unknown {
@@ -122,7 +122,7 @@ func (rs *overloadResolver) chooseOperator(all []*function.Operator, name string
 	var list []candidate
 	for i, op := range all {
 		switch {
-		case op.Right == nil || !rs.CanCoerce(right, op.Right, types.Implicit): // most fall out here, before they take memory
+		case op.Right == nil || !rs.CanCoerce(right, op.Right, types.Implicit): // most candidates are rejected here, before any allocation
 		case left == nil && op.Left == nil:
 			list = append(list, candidate{args: []*types.Type{op.Right}, index: i})
 		case left != nil && op.Left != nil && rs.CanCoerce(left, op.Left, types.Implicit):

@@ -58,7 +58,7 @@ func (o Origin) Inside(c catalog.Snapshot, f *function.Func) Origin {
 	return o
 }
 
-// Untrusted is the error for an object that a statement of the server must not use.
+// Untrusted returns the error for an object that a server-generated statement must not use.
 func Untrusted(kind, name string) error {
 	return pgerr.Newf(pgerr.InsufficientPrivilege, "an internal query cannot use %s %s, which no superuser owns", kind, name)
 }

@@ -197,7 +197,7 @@ func (b *Binder) guards(q *query, rel *desc.Relation, cols []logical.Col, of log
 	return list, nil
 }
 
-// secure hides the rows of a table that the user may not see for any of some commands.
+// secure filters out the rows of a table that the policies of any of the given commands hide from the user.
 func (b *Binder) secure(q *query, t *logical.TableRef, commands string) error {
 	if !b.Inline || !t.Relation.Secured {
 		return nil

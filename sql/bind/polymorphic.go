@@ -107,7 +107,7 @@ func (rs *overloadResolver) isNo(declared *types.Type, what string, t *types.Typ
 	return pgerr.Newf(pgerr.DatatypeMismatch, "argument declared %s is not %s but type %s", declared.Name, what, rs.FormatType(t))
 }
 
-// spans checks a range and a multirange, and finds the one by the other.
+// spans checks the types of a range and a multirange, and derives a missing one from the other.
 func (rs *overloadResolver) spans(span, multi **types.Type, anyRange, anyMultirange *types.Type) error {
 	if m := *multi; m != nil {
 		if m.Kind != types.Multirange {
@@ -128,7 +128,7 @@ func (rs *overloadResolver) spans(span, multi **types.Type, anyRange, anyMultira
 	return nil
 }
 
-// commonOf is the type that anycompatible arguments become, nil if there is none.
+// commonOf returns the common type of the anycompatible arguments, or nil if there is none.
 func (rs *overloadResolver) commonOf(list []*types.Type) *types.Type {
 	category := func(t *types.Type) byte {
 		if t = t.BaseType(); t.IsArray() {

@@ -28,10 +28,10 @@ type needs struct {
 type withQuery struct {
 	cte      *logical.CTE
 	from, to int // in the list
-	by       int // the one of with that has read it last, or -1
+	by       int // the index in with of its last reader, or -1
 }
 
-// begin notes that a query of WITH is bound until end.
+// begin records that a WITH query is being bound, until end is called.
 func (n *needs) begin() {
 	n.open = append(n.open, len(n.with))
 	n.with = append(n.with, withQuery{from: len(n.list), by: -1})
@@ -48,7 +48,7 @@ func (n *needs) end(cte *logical.CTE) {
 	w.cte, w.to = cte, len(n.list)
 }
 
-// read notes that a query reads one of WITH.
+// read records a reference to a WITH query.
 func (n *needs) read(cte *logical.CTE) {
 	if i, ok := n.places[cte]; ok && len(n.open) > 0 {
 		n.with[i].by = n.open[len(n.open)-1]
@@ -98,7 +98,7 @@ func (ct *columnTable) mentioned(rel *desc.Relation, cols []logical.Col, need *l
 	}
 }
 
-// needOrigin notes that the statement reads a column, if it is a relation's.
+// needOrigin records that the statement reads a column, if it belongs to a relation.
 func (ct *columnTable) needOrigin(id expr.ColumnID) {
 	if o := ct.ofRelation.of(id); o.need != nil {
 		needColumn(o.need, o.number, desc.Select)
@@ -116,14 +116,14 @@ func (n *needs) hidden(table *logical.Need, since int) {
 	n.policies[table] = n.list[since:len(n.list):len(n.list)]
 }
 
-// unhidden forgets that: the table is changed, not read, and other policies hold.
+// unhidden undoes hidden for a table that is written rather than read, to which other policies apply.
 func (n *needs) unhidden(table *logical.Need) {
 	for _, n := range n.policies[table] {
 		n.Privilege = 0
 	}
 }
 
-// needColumn notes that a privilege is needed on a column.
+// needColumn records that a privilege is needed on a column.
 func needColumn(n *logical.Need, column int16, privilege desc.Privilege) {
 	n.Privilege |= privilege
 	if i := slices.IndexFunc(n.Columns, func(c logical.ColumnNeed) bool { return c.Column == column }); i >= 0 {
@@ -166,7 +166,7 @@ func (ct *columnTable) needLocked(cols []logical.Col) {
 	}
 }
 
-// Needed are the needs of a statement that is no query.
+// Needed returns the privilege checks of a statement that is not a query.
 func (ac *accessTracker) Needed() []*logical.Need { return ac.needed() }
 
 // needed returns the statement's checks in PostgreSQL's order: views that are read, the statement's own relations, those in

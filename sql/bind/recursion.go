@@ -15,7 +15,7 @@ import (
 // references walks a parse tree, and calls found for each table name that refers to a WITH query outside the tree. within names
 // the construct that contains it (see the constants), or is "".
 type references struct {
-	hidden []string // names of WITH queries on the way
+	hidden []string // names of the enclosing WITH queries
 	within string
 	found  func(r *pg.RangeVar, within string) error
 }
@@ -29,7 +29,7 @@ const (
 	anExcept     = "EXCEPT"
 )
 
-// in walks a part that is within something, unless the whole is within something already.
+// in walks a subtree inside the named construct. An enclosing construct takes precedence.
 func (r *references) in(what string, parts ...protoreflect.Message) error {
 	saved := r.within
 	defer func() { r.within = saved }()
@@ -54,7 +54,7 @@ func (r *references) walk(m protoreflect.Message) error {
 			return nil
 		}
 		return r.found(n, r.within)
-	case *pg.Node: // looking through all that it might be takes long
+	case *pg.Node: // a generic walk over all variants would be slow
 		if inner := n.ProtoReflect().WhichOneof(m.Descriptor().Oneofs().Get(0)); inner != nil && n.GetAConst() == nil {
 			return r.walk(m.Get(inner).Message())
 		}
@@ -241,7 +241,7 @@ func first(list []*pg.Node) *pg.Node {
 	return list[0]
 }
 
-// noRecursion refuses aggregates of a query that reads the recursive query around it.
+// noRecursion refuses aggregates in a query that references the enclosing recursive query.
 func (b *Binder) noRecursion(q *query) error {
 	found := false
 	var visit func(logical.FromItem)

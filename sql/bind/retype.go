@@ -53,8 +53,7 @@ func (b *Binder) Retyped(before *Binder, stored string, from, to *desc.Relation,
 	return text, e, s.number(e), err
 }
 
-// plainNames names the objects of an expression so that a binder whose search path is
-// pg_catalog finds them.
+// plainNames names the objects of an expression so that they resolve with only pg_catalog in the search path.
 type plainNames struct{ b *Binder }
 
 func (n plainNames) Relation(r *desc.Relation) string {
@@ -95,7 +94,7 @@ func (n plainNames) Function(f *function.Func) string {
 
 func (n plainNames) Format() *format.Context { return nil }
 
-// DefaultAs is a column's default, without its implicit casts to the old type, cast to the column's new type.
+// DefaultAs returns a column's default cast to its new type, after removing the implicit casts to the old one.
 func (b *Binder) DefaultAs(col *desc.Column, to *types.Type, mod int32) (stored string, err error) {
 	if col.Default == "" || col.Generated {
 		return col.Default, nil

@@ -28,7 +28,7 @@ type rewriting struct {
 	active []occasion // the relations and events whose rules are being applied
 }
 
-// occasion is a kind of statement on one relation.
+// occasion identifies a command on a relation.
 type occasion struct {
 	relation types.OID
 	event    byte
@@ -50,10 +50,10 @@ type product struct {
 	from origin
 }
 
-// maker binds a statement; views that it writes to stay as they are if asIs.
+// maker binds a statement. If asIs is set, it does not expand a target view.
 type maker func(asIs bool) (*logical.Query, error)
 
-// commandOf is the relation that a statement changes, and how.
+// commandOf returns a statement's target relation and command.
 func commandOf(node *pg.Node) (*pg.RangeVar, logical.Command) {
 	switch n := node.Node.(type) {
 	case *pg.Node_InsertStmt:
@@ -69,7 +69,7 @@ func commandOf(node *pg.Node) (*pg.RangeVar, logical.Command) {
 // events are the letters of pg_rewrite.ev_type.
 var events = map[logical.Command]byte{logical.Update: '2', logical.Insert: '3', logical.Delete: '4'}
 
-// rulesOf are the rules that hold for a statement on a relation, in their order.
+// rulesOf returns the rules that fire for a command on a relation, in order.
 func (b *Binder) rulesOf(rel *desc.Relation, event byte) []*desc.Rule {
 	var list []*desc.Rule
 	for i := range rel.Rules {
@@ -358,12 +358,12 @@ func (b *Binder) ruling(rel *desc.Relation, text string) *Binder {
 	return inner
 }
 
-// meeting is a statement as the rules of its relation see it.
+// meeting is the original statement, prepared for applying its relation's rules.
 type meeting struct {
 	rel   *desc.Relation
 	query *logical.Query
 	from  []logical.FromItem // the first item provides the old rows, if there are any
-	old   []logical.Col      // columns of those
+	old   []logical.Col      // the columns of the old rows
 	where expr.Expr
 	fresh map[int16]expr.Expr // values of NEW
 }
@@ -484,8 +484,8 @@ func (m *meeting) condition(b *Binder, rule *desc.Rule) (expr.Expr, error) {
 	return e, err
 }
 
-// join makes a statement of a rule one for the rows of the statement that it is for. rows: it is done
-// for each old row, whether or not it reads them.
+// join combines a rule action with the rows of the original statement. If rows is set, the action runs for each old row even if
+// it does not reference OLD.
 func (m *meeting) join(q *logical.Query, rows bool, cond expr.Expr) error {
 	if r := reading(q); r != q && r.Rows == nil && slices.ContainsFunc(m.query.CTEs, func(c *logical.CTE) bool { return c.Changes }) {
 		return pgerr.New(pgerr.FeatureNotSupported, "INSERT...SELECT rule actions are not supported for queries having data-modifying statements in WITH")
@@ -556,7 +556,7 @@ func selected(q *logical.Query) *logical.Query {
 	return s
 }
 
-// restrict leaves to a statement the rows that meet conditions.
+// restrict adds conditions to the rows that a statement affects.
 func (m *meeting) restrict(conds []expr.Expr) {
 	q := m.query
 	switch {

@@ -15,16 +15,16 @@ import (
 // Routine is a SQL function as specialized for one call. It is the context in which the statements of its body are bound.
 type Routine struct {
 	Func *function.Func
-	Args []*types.Type // the parameters $1, $2 … as called
-	// Return is the type of the result, Columns are its columns if it has several.
+	Args []*types.Type // the actual types of $1, $2 …
+	// Return is the result type. Columns has its columns if it is composite.
 	Return  *types.Type
 	Columns []types.Field
-	Last    bool // the statement gives the result
+	Last    bool // the statement returns the function's result
 	// Collation is the call's collation, which all collatable parameters take. If it is 0, they have their types' collations.
 	Collation types.OID
 
 	values []expr.Expr // the arguments, if the body is being inlined
-	uses   []int       // how often each is mentioned
+	uses   []int       // the number of references to each
 }
 
 // argument resolves p, f.p, or a field of either, to a parameter. A column of the same name takes precedence. It returns nil if
@@ -71,7 +71,8 @@ func (b *Binder) takesCallCollation(f *function.Func) bool {
 	return f.Body == nil || legacyCollations(b.Catalog)
 }
 
-// Source is the text of a function in the standard spelling. A user's is read as the session reads strings now.
+// Source returns a function's body with standard string literals. A user's body is read by the session's current
+// standard_conforming_strings.
 func Source(f *function.Func, backslashes bool) (string, error) {
 	if !backslashes || f.OID != 0 && f.OID < desc.FirstUser {
 		return f.Source, nil
@@ -80,7 +81,7 @@ func Source(f *function.Func, backslashes bool) (string, error) {
 	return text, err
 }
 
-// Body parses the body of an SQL function: text, or queries that are bound and stored.
+// Body parses the body of a SQL function, which is either a string or stored queries.
 func Body(f *function.Func, backslashes bool) ([]parser.Statement, error) {
 	if f.Body == nil {
 		source, err := Source(f, backslashes)
@@ -151,8 +152,8 @@ func (b *Binder) noResult() error {
 	return b.mismatch("Function's final statement must be SELECT or INSERT/UPDATE/DELETE RETURNING.")
 }
 
-// cast converts the output columns of a query: a SELECT by one around it, since DISTINCT and
-// ORDER BY are about the columns as they were.
+// cast converts the output columns of a query. It wraps a SELECT in another, since DISTINCT and ORDER BY apply to the original
+// values.
 func (b *Binder) cast(q *logical.Query, want []types.Field) (*logical.Query, error) {
 	same := true
 	for i, t := range VisibleTargets(q) {
@@ -193,8 +194,8 @@ func (b *Binder) cast(q *logical.Query, want []types.Field) (*logical.Query, err
 	return out, nil
 }
 
-// Check binds a whole body as CREATE FUNCTION does: statements that are no queries, but for CALL, are looked
-// at when they run.
+// Check validates a function's body, as CREATE FUNCTION does. Utility statements other than CALL are checked only when they
+// run.
 func (b *Binder) Check(r *Routine) error {
 	list, err := Body(r.Func, b.Backslashes)
 	if err != nil {
@@ -241,8 +242,8 @@ func inBody(err error, f *function.Func) error {
 	return err
 }
 
-// RoutineOf is a function called with arguments of its declared types; ok is false if they
-// are polymorphic, and so not known before a call.
+// RoutineOf returns the Routine for a call with the function's declared argument types. ok is false if they are polymorphic,
+// and so unknown before a call.
 func (b *Binder) RoutineOf(f *function.Func) (r *Routine, ok bool) {
 	r = &Routine{Func: f, Args: f.Args, Return: f.Return, Columns: f.Results()}
 	for _, t := range append(f.Args[:len(f.Args):len(f.Args)], f.Return) {
@@ -254,7 +255,7 @@ func (b *Binder) RoutineOf(f *function.Func) (r *Routine, ok bool) {
 	return r, true
 }
 
-// complete gives a composite result its columns.
+// complete fills in the columns of a composite result.
 func (r *Routine) complete() {
 	if t := r.Return.BaseType(); t.Kind == types.Composite {
 		r.Columns = t.Fields
@@ -263,7 +264,7 @@ func (r *Routine) complete() {
 	}
 }
 
-// RoutineFor is a function as a call site has it.
+// RoutineFor returns the Routine for a particular call of a function.
 func RoutineFor(c *function.Call) *Routine {
 	r := &Routine{Func: c.Func, Args: c.Args, Return: c.Return, Columns: c.Func.Results(), Collation: c.InputCollation()}
 	for i, f := range r.Columns {

@@ -13,7 +13,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// ruleRows are OLD and NEW as columns of their own, for a rule that is kept or shown.
+// ruleRows returns OLD and NEW with new columns, for a rule that is stored or printed.
 func (b *Binder) ruleRows(rel *desc.Relation) (*scope, *deparse.RuleRows, error) {
 	s := &scope{q: b.newQuery(nil)}
 	rows := &deparse.RuleRows{Relation: rel}
@@ -118,8 +118,7 @@ func reading(q *logical.Query) *logical.Query {
 	return q
 }
 
-// ruleReturning checks that at most one statement of a rule has RETURNING, which gives a row of the
-// relation.
+// ruleReturning checks that at most one action of a rule has RETURNING, and that its list matches the relation's columns.
 func (b *Binder) ruleReturning(rel *desc.Relation, rule *desc.Rule, conditional bool, actions []*logical.Query) error {
 	returns := false
 	for _, q := range actions {
@@ -156,7 +155,7 @@ func (b *Binder) ruleReturning(rel *desc.Relation, rule *desc.Rule, conditional 
 	return nil
 }
 
-// RuleText returns the condition, or nil, and the statements of a rule as they are to be shown; NOTIFY is nil among them.
+// RuleText binds a rule's condition, which may be nil, and its actions for printing. A NOTIFY action is nil.
 func (b *Binder) RuleText(rel *desc.Relation, rule *desc.Rule) (expr.Expr, []*logical.Query, *deparse.RuleRows, error) {
 	b.stored, b.rule, b.asIs, b.outline, b.acts = true, true, true, true, true
 	s, rows, err := b.ruleRows(rel)

@@ -70,7 +70,7 @@ func (b *Binder) tableSample(s *scope, n *pg.RangeTableSample) (logical.FromItem
 	return item, err
 }
 
-// sampleMethod finds one of the two methods that every server has, or that of an extension.
+// sampleMethod finds one of the two built-in sampling methods, or an extension's.
 func (b *Binder) sampleMethod(n *pg.RangeTableSample) (*logical.Sample, error) {
 	parts := Names(n.Method)
 	name := parts[len(parts)-1]

@@ -26,7 +26,7 @@ type scope struct {
 
 // source is one name in FROM and its columns.
 type source struct {
-	name    string // "" cannot be qualified by
+	name    string // "" if columns cannot be qualified by it
 	schema  types.OID
 	cols    []logical.Col
 	rel     *logical.TableRef
@@ -35,9 +35,9 @@ type source struct {
 	named   bool                        // its columns may be named with the table
 	joined  bool                        // it is an operand of a JOIN
 	lateral bool                        // reachable only from LATERAL items
-	maybe   bool                        // an outer join may give no row of it
+	maybe   bool                        // an outer join may null-extend it
 	reach   bool                        // false if it exists but cannot be referenced from here; kept for the error message
-	barred  bool                        // not reachable though LATERAL is written
+	barred  bool                        // cannot be referenced, despite LATERAL
 	outer   bool                        // barred by a RIGHT or FULL join
 	exprs   map[expr.ColumnID]expr.Expr // merged columns of USING
 	exists  expr.Expr                   // of a row version: null if there is no such row
@@ -108,8 +108,8 @@ func (item *source) has(name string) bool {
 	return item.visible && slices.ContainsFunc(item.cols, func(c logical.Col) bool { return c.Name == name && (!c.Hidden || c.Number < 0) })
 }
 
-// outOfReach finds a table that has a column of some name and cannot be seen from here, as the target of an INSERT. Such a column
-// hides nothing else of that name: it only explains an error.
+// outOfReach finds a table that has a column of a name, but cannot be referenced from here, such as the target of an INSERT.
+// Such a column does not affect name resolution, and only explains an error.
 func (s *scope) outOfReach(name string) *source {
 	for level := s; level != nil; level = level.parent {
 		for _, item := range level.items {
@@ -124,7 +124,7 @@ func (s *scope) outOfReach(name string) *source {
 	return nil
 }
 
-// columnExpr makes the reference, and notes it in every query between.
+// columnExpr returns a reference to a column, and records it as an outer reference in each query in between.
 func (ct *columnTable) columnExpr(level, from *scope, item *source, c *logical.Col) expr.Expr {
 	e, merged := item.exprs[c.ID]
 	view, _ := item.item.(*logical.SubqueryRef)
@@ -150,7 +150,7 @@ func (ct *columnTable) columnExpr(level, from *scope, item *source, c *logical.C
 	return column
 }
 
-// noteOuter records the columns of e that belong to queries around from.q.
+// noteOuter records the columns of e that belong to queries enclosing from.q.
 func (ct *columnTable) noteOuter(e expr.Expr, from *scope) {
 	expr.Walk(e, func(e expr.Expr) bool {
 		switch x := e.(type) {
@@ -215,7 +215,7 @@ func (ct *columnTable) entryError(code pgerr.Code, table string, location int32)
 		WithHint("There is an entry for table \"%s\", but it cannot be referenced from this part of the query.", table)
 }
 
-// barredError is the error for a table that LATERAL does not reach.
+// barredError returns the error for a table that a LATERAL item may not reference.
 func (ct *columnTable) barredError(item *source, location int32) error {
 	if !item.outer {
 		return ct.entryError(pgerr.InvalidColumnReference, item.name, location)
@@ -261,7 +261,7 @@ func (ct *columnTable) readable(s *scope, c *logical.Col, location int32) error 
 	return nil
 }
 
-// missingTable is the error for a qualified name without its table.
+// missingTable returns the error for a qualified name whose table is not in scope.
 func (ct *columnTable) missingTable(s *scope, table string, location int32) error {
 	// A table whose alias hides its name gets a hint.
 	for level := s; level != nil; level = level.parent {
@@ -278,8 +278,7 @@ func (ct *columnTable) missingTable(s *scope, table string, location int32) erro
 	return ct.Errorf(location, pgerr.UndefinedTable, "missing FROM-clause entry for table \"%s\"", table)
 }
 
-// missingColumn is the error for an unknown column, with PostgreSQL's hint where a
-// similar name is near.
+// missingColumn returns the error for an unknown column, with PostgreSQL's hint if a similar name exists.
 func (ct *columnTable) missingColumn(s *scope, table, name string, location int32) error {
 	if SystemColumn(name) { // which a table's own expressions do not have
 		switch s.q.clause {
@@ -301,8 +300,8 @@ func (ct *columnTable) missingColumn(s *scope, table, name string, location int3
 	} else {
 		e = ct.Errorf(location, pgerr.UndefinedColumn, "column \"%s\" does not exist", name)
 	}
-	// As PostgreSQL: at most 3 letters differ, and half of the name; of more than two
-	// equally near names none is meant.
+	// As in PostgreSQL, at most three letters and half of the name may differ. If more than two names are equally close, none is
+	// suggested.
 	best, places := 4, []string(nil)
 	var items []*source
 	for level := s; level != nil; level = level.parent {

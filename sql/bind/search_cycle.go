@@ -114,7 +114,7 @@ func (b *Binder) levels(q *query, name string, by []int) trailColumn {
 		}}
 }
 
-// cycle is the mark of a row that its path has met before, and the path.
+// cycle returns two trail columns: the mark for a row that already occurs in its path, and the path.
 func (b *Binder) cycle(q *query, c *pg.CTECycleClause, cte *logical.CTE, search *pg.CTESearchClause, place int) ([]trailColumn, error) {
 	by, err := b.trailBy(cte, c.CycleColList, "cycle", c.Location)
 	if err != nil {
@@ -204,7 +204,7 @@ func (b *Binder) follow(q *query, cte *logical.CTE, trail []trailColumn, right *
 	return err
 }
 
-// around is a query around a term that computes the trail's columns.
+// around wraps a term in a query that computes the trail's columns.
 func (b *Binder) around(q *query, term *logical.Query, alias string, trail []trailColumn, compute func(trailColumn, []expr.Expr, []expr.Expr) (expr.Expr, error), own int) (*logical.Query, error) {
 	ref := &logical.SubqueryRef{Query: term, Alias: alias}
 	out := &logical.Query{From: []logical.FromItem{ref}, Outer: term.Outer, Volatile: term.Volatile}

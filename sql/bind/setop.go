@@ -97,8 +97,7 @@ func (b *Binder) setOperation(s *scope, n *pg.SelectStmt) error {
 	return b.limit(s, n)
 }
 
-// side binds one side; its own targets of unknown type stay unknown until the
-// common type is found.
+// side binds one operand. Its targets of unknown type stay unknown until the common type is resolved.
 func (b *Binder) side(s *scope, n *pg.SelectStmt) (*logical.Query, error) {
 	b.keepUnknown++
 	defer func() { b.keepUnknown-- }()

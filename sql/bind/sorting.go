@@ -164,8 +164,8 @@ func (b *Binder) orderList(s *scope, nodes []*pg.Node, c Clause) ([]expr.Order, 
 	return out, nil
 }
 
-// outputRef finds the target that an item of ORDER BY, DISTINCT ON or GROUP BY
-// means, adding a hidden one if it is a new expression.
+// outputRef finds the target that an item of ORDER BY, DISTINCT ON or GROUP BY refers to. It adds a junk target for a new
+// expression.
 func (b *Binder) outputRef(s *scope, node *pg.Node, c Clause, what string) (int, error) {
 	q := s.q
 	if ref := node.GetColumnRef(); ref != nil && len(ref.Fields) == 1 && ref.Fields[0].GetString_() != nil {
@@ -331,10 +331,10 @@ func (b *Binder) distinct(s *scope, n *pg.SelectStmt) error {
 	return nil
 }
 
-// unequal are the types without a default equality, whatever operator they call =.
+// unequal lists the types without a default equality operator, even if they have one named =.
 var unequal = []*types.Type{types.JSON, types.Jsonpath, types.XML, types.Point, types.Lseg, types.Path, types.Box, types.Polygon, types.Line, types.Circle}
 
-// madeOf reports whether a type is one of some, or has elements or fields that are.
+// madeOf reports whether a type, or any of its elements or fields, is one of the given types.
 func madeOf(t *types.Type, some ...*types.Type) bool {
 	t = t.BaseType()
 	return slices.Contains(some, t) || t.IsArray() && madeOf(t.Elem, some...) ||

@@ -21,7 +21,7 @@ func (b *Binder) StoreQuery(q *logical.Query) (string, []desc.Need, error) {
 	return text, b.existing(needs), err
 }
 
-// storedRule does the same for a condition and actions.
+// storedRule is like StoreQuery for a rule's condition and actions.
 func (b *Binder) storedRule(cond expr.Expr, actions []*logical.Query, rows *deparse.RuleRows) (string, []string, []desc.Need, error) {
 	text, list, needs, err := deparse.StoredRule(cond, actions, rows)
 	return text, list, b.existing(needs), err
@@ -58,7 +58,7 @@ func (b *Binder) StoreDefault(c *desc.Column, node *pg.Node) (string, error) {
 	if e, err = b.convert(e, t, -1, types.Assignment, Location(node)); err != nil {
 		return "", err
 	}
-	if expr.IsNullConst(e) && c.Mod < 0 { // a column without a default has it too; a modifier makes it a cast, which stays
+	if expr.IsNullConst(e) && c.Mod < 0 { // equivalent to no default, unless a typmod adds a cast
 		return "", nil
 	}
 	return deparse.Stored(e, func(expr.ColumnID) (int16, bool) { return 0, false })

@@ -62,7 +62,7 @@ func (rs *overloadResolver) BinaryCoercible(from, to *types.Type) bool {
 	return p == relabel
 }
 
-// LookupExactFunction finds a function of just these arguments.
+// LookupExactFunction finds the function with exactly these argument types.
 func (rs *overloadResolver) LookupExactFunction(parts []string, args []*types.Type) (*function.Func, error) {
 	all := rs.LookupFunctions(parts[len(parts)-1])
 	if len(parts) > 1 {

@@ -61,7 +61,7 @@ func (t *TableScope) Immutable(e expr.Expr) bool { return t.b.immutable(t.s, e) 
 // Store returns the stored form of e and the numbers of the columns that it references.
 func (t *TableScope) Store(e expr.Expr) (string, []int16, error) { return t.b.store(t.s, e) }
 
-// columnScope lets expressions mention the columns of a table.
+// columnScope returns a scope in which expressions can reference the columns of a table.
 func (b *Binder) columnScope(schema types.OID, name string, columns []desc.Column) *scope {
 	q := &query{out: &logical.Query{}, outer: map[expr.ColumnID]bool{}}
 	src := &source{schema: schema, name: name, visible: true, named: true, reach: true}
@@ -78,7 +78,7 @@ func (b *Binder) columnScope(schema types.OID, name string, columns []desc.Colum
 	return &scope{q: q, items: []*source{src}, noOuter: true}
 }
 
-// thisTable is the number of tableoid in expressions of the table that is being defined. Only some may have it.
+// thisTable is the column number of tableoid in the expressions of the table being defined. Only some of them may reference it.
 const thisTable = -7
 
 // number returns the column number if e is a plain column, and otherwise 0.
@@ -128,7 +128,7 @@ func (b *Binder) store(s *scope, e expr.Expr) (string, []int16, error) {
 	return text, mentions, err
 }
 
-// named finds a column of the table that a scope is over.
+// named finds a column of the scope's table by name.
 func (s *scope) named(name string) *logical.Col {
 	cols := s.items[0].cols
 	for i := range cols {

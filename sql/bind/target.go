@@ -69,7 +69,7 @@ func (b *Binder) expandable(s *scope, node *pg.Node) ([]logical.Target, error) {
 	return []logical.Target{t}, nil
 }
 
-// origin notes the table column that a target shows unchanged.
+// origin records the table column that a target returns unchanged.
 func (ct *columnTable) origin(s *scope, t *logical.Target) {
 	c, ok := t.Expr.(*expr.Column)
 	if !ok {
@@ -191,7 +191,7 @@ func (b *Binder) fieldsOf(e expr.Expr, location int32) ([]logical.Target, error)
 	return out, nil
 }
 
-// ColumnName is the name PostgreSQL gives an unnamed output column.
+// ColumnName returns the name that PostgreSQL gives to an unnamed output column.
 func (b *Binder) ColumnName(node *pg.Node) string {
 	if name, _ := b.figureName(node); name != "" {
 		return name
@@ -199,7 +199,7 @@ func (b *Binder) ColumnName(node *pg.Node) string {
 	return "?column?"
 }
 
-// figureName returns a name and how good it is (PostgreSQL's FigureColnameInternal).
+// figureName returns a column name and its strength, like PostgreSQL's FigureColnameInternal.
 func (b *Binder) figureName(node *pg.Node) (string, int) {
 	if node == nil {
 		return "", 0

@@ -15,8 +15,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// TriggerColumns are a table's columns as a trigger's condition sees them: the new row's, then the
-// old one's, each with tableoid as the last.
+// TriggerColumns returns the columns that a trigger's WHEN condition can reference: those of the new row and then those of the
+// old row, each followed by tableoid.
 func TriggerColumns(rel *desc.Relation, typeOf func(types.OID) *types.Type) []logical.Col {
 	fresh := StoredColumns(rel, typeOf)
 	table := systemColumns[0]
@@ -117,7 +117,7 @@ func (b *Binder) insteadOf(rel *desc.Relation, verb string) bool {
 	})
 }
 
-// transitionRef reads a transition table, whose rows a function gives.
+// transitionRef binds a reference to a transition table, whose rows a function returns.
 func (b *Binder) transitionRef(s *scope, f *function.Func, n *pg.RangeVar) (logical.FromItem, error) {
 	b.Catalog.Type(f.Return.OID) // makes the plan depend on the table
 	call := &expr.Call{Typing: expr.Of(f.Return), Func: f}

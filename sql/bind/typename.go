@@ -22,7 +22,7 @@ func (ns *namespace) TypeName(n *pg.TypeName) (*types.Type, int32, error) {
 	return t, mod, err
 }
 
-// WrittenType is a type's name as it is written.
+// WrittenType returns a type's name as the statement spells it.
 func WrittenType(n *pg.TypeName) string {
 	name := strings.Join(Names(n.Names), ".")
 	if len(n.ArrayBounds) > 0 {
@@ -31,7 +31,7 @@ func WrittenType(n *pg.TypeName) string {
 	return name
 }
 
-// TypeOrShell is TypeName for statements that may name a type which is still to be made.
+// TypeOrShell is like TypeName for statements that may name a type that is not defined yet.
 func (ns *namespace) TypeOrShell(n *pg.TypeName) (*types.Type, int32, error) {
 	if n.PctType {
 		t, err := ns.typeOfColumn(n)
@@ -190,7 +190,7 @@ func (ns *namespace) UsableQualifierSchema(parts []string, location int32) (type
 	return ns.UsableSchema(parts[len(parts)-2], location)
 }
 
-// here refuses names of other databases.
+// here refuses a name that is qualified by another database.
 func (ns *namespace) here(parts []string, location int32) error {
 	switch {
 	case len(parts) > 3:
@@ -219,5 +219,5 @@ func (ns *namespace) UsableSchema(name string, location int32) (types.OID, error
 	return oid, err
 }
 
-// quoted is a name as PostgreSQL puts it in quotes.
+// quoted returns a name in quotes, as in PostgreSQL's messages.
 func quoted(parts []string) string { return `"` + strings.Join(parts, ".") + `"` }

@@ -21,17 +21,17 @@ import (
 // through is a view that a statement writes to.
 type through struct {
 	view   *desc.Relation
-	need   *logical.Need // on it
+	need   *logical.Need // the privilege check on the view
 	verb   string        // of the statement
 	merges bool          // the statement is MERGE, and verb one of its actions
 	levels []level
 	// shape is the table with the names and defaults that the view gives its columns.
 	shape *desc.Relation
-	old   *face // the rows there are
-	fresh *face // those to be
+	old   *face // the existing rows
+	fresh *face // the new rows
 }
 
-// level is a relation on the way from the view to its table, both included.
+// level is one relation in the chain from the view to its base table, including both.
 type level struct {
 	rel     *desc.Relation
 	as      types.OID     // the role whose privileges on it are checked
@@ -65,7 +65,7 @@ func (b *Binder) writeThrough(q *query, view *desc.Relation, verb string, privil
 	v.shape = base.rel.Clone()
 	v.shape.OID, v.shape.Name = view.OID, view.Name
 	for i := range v.shape.Columns {
-		v.shape.Columns[i].Name = "" // not to be found
+		v.shape.Columns[i].Name = "" // so that no name resolves to it
 	}
 	for i, n := range base.numbers {
 		if n > 0 {
@@ -85,7 +85,7 @@ func (b *Binder) writeThrough(q *query, view *desc.Relation, verb string, privil
 	return v, nil
 }
 
-// as binds something in the name of another role.
+// as binds with the privileges of another role.
 func (b *Binder) as(role types.OID, fn func()) {
 	user := b.User
 	b.User = role
@@ -93,7 +93,7 @@ func (b *Binder) as(role types.OID, fn func()) {
 	b.User = user
 }
 
-// face binds the view down to its table, with columns of its own.
+// face binds the view down to its base table, with new column IDs.
 func (b *Binder) face(q *query, v *through, verb string) (*face, error) {
 	before := len(b.needs.list)
 	query, err := b.ViewQuery(v.view)
@@ -211,7 +211,7 @@ func over(e expr.Expr, cols []logical.Col, values []expr.Expr) expr.Expr {
 	})
 }
 
-// correlated gives a subquery expressions for columns of the query around it: it reads them from a row of its own.
+// correlated substitutes expressions for a subquery's outer references, by making it read them from a one-row subquery:
 //
 //	EXISTS (SELECT … WHERE x = outer.c)
 //	EXISTS (SELECT … FROM (SELECT value) outer(c), LATERAL (SELECT … WHERE x = outer.c))
@@ -337,7 +337,7 @@ func isColumn(q *logical.Query, e expr.Expr) bool {
 	return slices.ContainsFunc(cols, func(col logical.Col) bool { return col.ID == c.ID && col.Number > 0 })
 }
 
-// unwritable is the error of a change of a view that cannot be written to.
+// unwritable returns the error for a write to a view that is not updatable.
 func unwritable(view *desc.Relation, verb, why string) error {
 	doing := map[string][2]string{"insert into": {"inserting into", "INSERT"}, "update": {"updating", "UPDATE"}, "delete from": {"deleting from", "DELETE"}}[verb]
 	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "cannot %s view \"%s\"", verb, view.Name).WithDetail("%s", why).
@@ -359,7 +359,7 @@ func (v *through) column(name string) (int16, *desc.Column) {
 	return n, &v.shape.Columns[n-1]
 }
 
-// assignedTwice is the error of two values for a column of the table, by two columns of the view.
+// assignedTwice returns the error for two view columns that assign to the same base column.
 func (v *through) assignedTwice(number int16) error {
 	return assignedTwice(v.levels[len(v.levels)-1].rel.Columns[number-1].Name)
 }
@@ -377,8 +377,8 @@ func (v *through) fixedDefault() error {
 	return nil
 }
 
-// fixedColumn is the error of a value for a column of the view that is no column of the
-// table, nil if there is no such column.
+// fixedColumn returns the error for an assignment to a view column that is not a base column, or nil if there is no such
+// column.
 func (v *through) fixedColumn(name, verb string) error {
 	i, _ := v.view.Column(name)
 	if i == 0 {
@@ -395,7 +395,7 @@ func (v *through) fixedColumn(name, verb string) error {
 		WithDetail("View columns that %s are not updatable.", why)
 }
 
-// source offers the view's columns over one of its faces.
+// source returns a FROM item with the view's columns over one of its bindings.
 func (b *Binder) viewSource(q *query, v *through, f *face, n *pg.RangeVar) *source {
 	src := &source{name: v.view.Name, schema: v.view.Schema, item: &logical.SubqueryRef{View: v.view}, visible: true, named: true, reach: true, exprs: map[expr.ColumnID]expr.Expr{}}
 	var aliases []string
@@ -417,8 +417,7 @@ func (b *Binder) viewSource(q *query, v *through, f *face, n *pg.RangeVar) *sour
 	return src
 }
 
-// among adds to a statement's conditions those that rows must meet to be seen through the
-// view, which a barrier has looked at first.
+// among adds the view's conditions to those of a statement. A security barrier evaluates the view's first.
 func (f *face) among(list []expr.Expr) []expr.Expr {
 	for _, w := range slices.Backward(f.where) {
 		if own := expr.Conjuncts(w.Expr); set(w.View, "security_barrier") {
@@ -446,7 +445,7 @@ func (v *through) checks() []logical.CheckExpr {
 	return list
 }
 
-// option is a storage parameter of a relation.
+// option returns a storage parameter of a relation.
 func option(r *desc.Relation, name string) string {
 	for _, o := range r.Options {
 		if key, value, _ := strings.Cut(o, "="); key == name {

@@ -94,7 +94,7 @@ func (b *Binder) setClause(s *scope, nodes []*pg.Node, rel *desc.Relation) ([]lo
 			return nil, pgerr.Newf(pgerr.GeneratedAlways, "column \"%s\" can only be updated to DEFAULT", c.Name).
 				WithDetail("Column \"%s\" is an identity column defined as GENERATED ALWAYS.", c.Name)
 		}
-		if isDefault && b.rule { // which keeps the word
+		if isDefault && b.rule { // a stored rule keeps the keyword DEFAULT
 			out = append(out, logical.Assign{Column: number, Expr: &expr.Default{Typing: expr.Of(types.Unknown)}})
 			continue
 		}
@@ -138,7 +138,7 @@ func starred(n *pg.Node) bool {
 	return c != nil && c.Fields[len(c.Fields)-1].GetAStar() != nil
 }
 
-// multiRow is one column of SET (a, b) = ROW(t.*).
+// multiRow returns the value for one column of SET (a, b) = ROW(t.*).
 func (b *Binder) multiRow(s *scope, m *pg.MultiAssignRef, several *[]expr.Expr) (given, error) {
 	if *several == nil {
 		e, err := b.expr(s, m.Source)
@@ -153,7 +153,7 @@ func (b *Binder) multiRow(s *scope, m *pg.MultiAssignRef, several *[]expr.Expr) 
 	return given{value: (*several)[m.Colno-1]}, nil
 }
 
-// multiAssign is one column of SET (a, b) = (…).
+// multiAssign returns the value for one column of SET (a, b) = (…).
 func (b *Binder) multiAssign(s *scope, m *pg.MultiAssignRef, several *[]expr.Expr) (given, error) {
 	if row := m.Source.GetRowExpr(); row != nil {
 		if slices.ContainsFunc(row.Args, starred) {

@@ -26,14 +26,13 @@ type Variables interface {
 	Part(e expr.Expr) expr.Expr
 }
 
-// Target is the variables of an assignment: the one that gets the value, the way to the part of it
-// that does, and its name.
+// Target describes the left side of an assignment: the variable, the path to the assigned part, and its name.
 type Target interface {
 	Variables
 	Target() (whole expr.Expr, path []*pg.Node, name string, err error)
 }
 
-// Statement binds a query, or the one that gives a variable its new value.
+// Statement binds a query, or the query of an assignment to a variable.
 func (b *Binder) Statement(node *pg.Node) (*logical.Query, error) {
 	t, ok := b.Variables.(Target)
 	if !ok {
@@ -144,7 +143,7 @@ func (b *Binder) byText(from, to *types.Type) bool {
 	return to.Kind != types.Pseudo && (from.Kind != types.Pseudo || from == types.Record || from == types.Unknown)
 }
 
-// Converted makes an assignment's value of a type.
+// Converted coerces the value of an assignment to a type.
 func (co *coercer) Converted(e expr.Expr, t *types.Type, mod int32) (expr.Expr, error) {
 	if t == types.Record {
 		return e, nil
@@ -160,7 +159,7 @@ func (co *coercer) Converted(e expr.Expr, t *types.Type, mod int32) (expr.Expr, 
 	return &expr.Cast{Typing: expr.Of(t), Arg: e, Method: expr.ToDomain}, err
 }
 
-// Bare is the expression that is all of a query: SELECT and nothing else. It is nil for other
+// Bare returns the expression of a query of the form SELECT expression, without other clauses. It returns nil for other
 // queries.
 func Bare(q *logical.Query) expr.Expr {
 	if q.Command != logical.Select || len(q.Targets) != 1 || q.From != nil || q.Where != nil || q.Grouped || q.Sets != nil || q.Having != nil || q.Windows != nil ||
@@ -171,7 +170,8 @@ func Bare(q *logical.Query) expr.Expr {
 	return q.Targets[0].Expr
 }
 
-// ColumnType resolves name%TYPE where the name is no variable. If it is no column either, the result is nil or an error, by the level.
+// ColumnType resolves name%TYPE for a name that is not a variable. If it is not a column either, the compatibility level
+// decides between nil and an error.
 func (ns *namespace) ColumnType(parts []string) (*types.Type, int32, types.OID, error) {
 	table, name := parts[:len(parts)-1], parts[len(parts)-1]
 	var missing error
@@ -198,7 +198,7 @@ func (ns *namespace) missingRelation(parts []string) error {
 	return pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" does not exist", strings.Join(parts, "."))
 }
 
-// RowType is the type of a relation's rows: a%ROWTYPE.
+// RowType resolves name%ROWTYPE.
 func (ns *namespace) RowType(parts []string) (*types.Type, error) {
 	rel := ns.relationOf(parts)
 	if rel == nil {

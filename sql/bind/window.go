@@ -13,7 +13,7 @@ import (
 // namedWindow is one entry of the WINDOW clause.
 type namedWindow struct {
 	def   *pg.WindowDef
-	place int // in the query's windows, plus 1; 0 not bound yet
+	place int // its index in the query's windows plus 1, or 0 until it is bound
 }
 
 // The bits of WindowDef.frameOptions (PostgreSQL's parsenodes.h).
@@ -143,7 +143,7 @@ func (b *Binder) namedWindow(s *scope, name string, location int32) (int, error)
 	return 0, b.Errorf(location, pgerr.UndefinedObject, "window \"%s\" does not exist", name)
 }
 
-// windowClauses binds the named windows that nothing used, for their errors.
+// windowClauses binds the named windows that are unused, only to report their errors.
 func (b *Binder) windowClauses(s *scope) error {
 	seen := map[string]bool{}
 	for i := range s.q.windows {

@@ -179,7 +179,7 @@ func (b *Binder) ownCopy(c *logical.CTE) (*logical.CTE, error) {
 	return own, nil
 }
 
-// cteRef reads a WITH query under fresh columns.
+// cteRef binds a reference to a WITH query, with new column IDs.
 func (b *Binder) cteRef(s *scope, c *logical.CTE, n *pg.RangeVar) (logical.FromItem, error) {
 	c, err := b.ownCopy(c)
 	if err != nil {
@@ -228,8 +228,8 @@ func (b *Binder) cteRef(s *scope, c *logical.CTE, n *pg.RangeVar) (logical.FromI
 	return ref, nil
 }
 
-// recursive binds a query that reads itself: the first side of its UNION gives
-// the columns' types, the second is bound with the name in scope.
+// recursive binds a recursive WITH query. The non-recursive term determines the column types, and the recursive term is bound
+// with the query's name in scope.
 func (b *Binder) recursive(s *scope, n *pg.CommonTableExpr) (*logical.CTE, error) {
 	sel := n.Ctequery.GetSelectStmt()
 	q := b.newQuery(s)

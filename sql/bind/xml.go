@@ -46,7 +46,7 @@ func (b *Binder) xmlExpr(s *scope, n *pg.XmlExpr) (expr.Expr, error) {
 		}
 	}
 	args := n.Args
-	switch form.op { // the last of them is no value, but one of the grammar's words
+	switch form.op { // the last argument is a keyword, not a value
 	case expr.XMLParse:
 		x.Preserve, args = args[1].GetAConst().GetBoolval().GetBoolval(), args[:1]
 	case expr.XMLRoot:
@@ -65,7 +65,7 @@ func (b *Binder) xmlExpr(s *scope, n *pg.XmlExpr) (expr.Expr, error) {
 	return x, nil
 }
 
-// xmlName makes an SQL name an XML name. A stored query has XML names.
+// xmlName maps a SQL identifier to an XML name. A stored query already has XML names.
 func (b *Binder) xmlName(name string, full bool) string {
 	if b.stored {
 		return name
@@ -97,7 +97,7 @@ func (b *Binder) xmlNamed(s *scope, x *expr.XML, n *pg.ResTarget) error {
 	return nil
 }
 
-// xmlSerialize binds XMLSERIALIZE: a text, cast to the type that is named.
+// xmlSerialize binds XMLSERIALIZE as a conversion to text, followed by a cast to the named type.
 func (b *Binder) xmlSerialize(s *scope, n *pg.XmlSerialize) (expr.Expr, error) {
 	e, err := b.expr(s, n.Expr)
 	if err != nil {

@@ -116,7 +116,7 @@ func (b *Binder) object(kind pg.ObjectType, n *pg.Node) (id desc.ID, err error) 
 	return id, pgerr.Unsupported("COMMENT ON %s", strings.ToUpper(strings.TrimPrefix(kind.String(), "OBJECT_")))
 }
 
-// writtenName is an object's name as a statement has it.
+// writtenName returns an object's name as the statement spells it.
 func writtenName(n *pg.Node) string {
 	parts := bind.Names(n.GetList().GetItems())
 	switch {
@@ -128,7 +128,7 @@ func writtenName(n *pg.Node) string {
 	return strings.Join(parts, ".")
 }
 
-// describeObject is an object's kind and name as a statement has them.
+// describeObject returns an object's kind and name as the statement spells them.
 func describeObject(kind pg.ObjectType, n *pg.Node) string {
 	word := "routine"
 	for w, k := range addressableKinds {

@@ -43,7 +43,7 @@ func (b *Binder) define(n *pg.DefineStmt) (logical.Utility, error) {
 	return nil, pgerr.Unsupported("CREATE %s", objectWord(n.Kind))
 }
 
-// aggregateOptions are the options of CREATE AGGREGATE, by name. Old ones are other names.
+// aggregateOptions has the options of CREATE AGGREGATE by name. Obsolete names are aliases.
 type aggregateOptions map[string]*pg.Node
 
 var aggregateNames = map[string]string{"sfunc1": "sfunc", "stype1": "stype", "initcond1": "initcond"}
@@ -75,7 +75,7 @@ func (b *Binder) aggregateOptions(n *pg.DefineStmt) aggregateOptions {
 	return o
 }
 
-// flag parses an option that is on or off.
+// flag parses a boolean option.
 func (o aggregateOptions) flag(name string) bool {
 	n := o[name]
 	if n == nil {
@@ -88,7 +88,7 @@ func (o aggregateOptions) flag(name string) bool {
 	return true
 }
 
-// text is an option that may be missing.
+// text returns the value of an option that may be absent.
 func (o aggregateOptions) text(name string) *string {
 	if o[name] == nil {
 		return nil
@@ -234,7 +234,7 @@ func (a *aggregate) typeOption(name string) (*types.Type, error) {
 	return t, err
 }
 
-// states parses the types and first values of the states.
+// states parses the types and initial values of the states.
 func (a *aggregate) states(moving *desc.Transition) error {
 	var err error
 	read := func(t *desc.Transition, kind, space, initial string) (*types.Type, error) {

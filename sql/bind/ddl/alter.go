@@ -50,7 +50,7 @@ var relationKeywords = map[pg.ObjectType]struct {
 	pg.ObjectType_OBJECT_FOREIGN_TABLE: {"FOREIGN TABLE", desc.ForeignTable},
 }
 
-// expectKind rejects ALTER VIEW of a table and the like; ALTER TABLE takes them all.
+// expectKind rejects a statement such as ALTER VIEW on another kind of relation. ALTER TABLE accepts all kinds.
 func expectKind(rel *desc.Relation, want pg.ObjectType) error {
 	k, ok := relationKeywords[want]
 	if ok && rel.Kind == desc.CompositeRel {
@@ -122,7 +122,8 @@ func withoutExprPosition(c *pg.AlterTableCmd, err error) error {
 	return e
 }
 
-// orderActions are the actions in the order in which they are done. The columns that USING reads are dropped after that.
+// orderActions returns the actions in the order of execution. Columns that a USING expression reads are dropped after it has
+// run.
 func orderActions(nodes []*pg.Node, read []string) []*pg.AlterTableCmd {
 	cmds := make([]*pg.AlterTableCmd, len(nodes))
 	for i, n := range nodes {
@@ -167,8 +168,7 @@ func actionPass(c *pg.AlterTableCmd) int {
 	return 5
 }
 
-// alteration is an ALTER TABLE being bound: its later actions see the columns that
-// the earlier ones make.
+// alteration is the state of an ALTER TABLE being bound. Later actions see the columns that earlier ones have added.
 type alteration struct {
 	b         *Binder
 	rel       *desc.Relation
@@ -176,7 +176,7 @@ type alteration struct {
 	columns   []desc.Column
 	moved     bool                        // there was a SET ACCESS METHOD
 	typed     bool                        // the actions are those on the type of a typed table
-	numbering map[int16]*desc.SequenceDef // sequences of identity columns as the statement has made them so far
+	numbering map[int16]*desc.SequenceDef // the sequences of identity columns after the actions so far
 }
 
 func (t *alteration) column(name string) (int16, *desc.Column, error) {

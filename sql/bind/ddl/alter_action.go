@@ -142,7 +142,7 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		method, err := b.tableMethod(c.Name, t.rel.Partition != nil)
 		columns := &logical.SetOptions{Options: []string{columnar + "=on"}, Reset: !b.isColumnar(c.Name)}
 		return append(one(&logical.SetMethod{Method: method, Default: c.Name == ""}), columns), err
-	case pg.AlterTableType_AT_DropOids: // there are none any more
+	case pg.AlterTableType_AT_DropOids: // tables no longer have OIDs
 		return nil, nil
 	case pg.AlterTableType_AT_SetRelOptions, pg.AlterTableType_AT_ResetRelOptions:
 		o := &logical.SetOptions{Reset: c.Subtype == pg.AlterTableType_AT_ResetRelOptions}
@@ -307,7 +307,7 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 	return nil, pgerr.Unsupported("ALTER TABLE action %s", actionName(c))
 }
 
-// other finds another table that an action is about.
+// other resolves a second table that an action names.
 func (t *alteration) other(n *pg.RangeVar) (*desc.Relation, error) {
 	rel, err := t.b.Named(n)
 	if err != nil {
@@ -319,7 +319,7 @@ func (t *alteration) other(n *pg.RangeVar) (*desc.Relation, error) {
 	return rel, nil
 }
 
-// toastable recognizes the types whose values PostgreSQL may compress or keep elsewhere.
+// toastable reports whether PostgreSQL may compress a type's values or store them out of line.
 func toastable(t *types.Type) bool { return t.Len == -1 && t.Storage != 'p' }
 
 // columnStorage parses a column's storage mode. It returns 0 if none is given.
@@ -371,7 +371,7 @@ func actionName(c *pg.AlterTableCmd) string {
 	return strings.TrimPrefix(c.Subtype.String(), "AT_")
 }
 
-// logged rejects SET LOGGED and SET UNLOGGED where a foreign key of a logged table would come to point to an unlogged one.
+// logged rejects SET LOGGED and SET UNLOGGED if a logged table's foreign key would then reference an unlogged table.
 func (t *alteration) logged(to desc.Persistence) error {
 	if t.rel.Partition != nil {
 		e := pgerr.Newf(pgerr.WrongObjectType, "ALTER action SET %s cannot be performed on relation \"%s\"",

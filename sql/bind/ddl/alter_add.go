@@ -68,7 +68,7 @@ func (t *alteration) addColumn(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		}
 		return nil, pgerr.Newf(pgerr.DuplicateColumn, "column \"%s\" of relation \"%s\" already exists", d.Colname, t.rel.Name)
 	}
-	// As the one new column of a table of all of them.
+	// Bind it as the only new column of a table that has all the others.
 	place := len(t.columns)
 	col, serial, err := b.columnDef(d, place)
 	if err != nil {

@@ -83,7 +83,7 @@ func (t *alteration) identity(c *pg.AlterTableCmd, n int16, col *desc.Column) ([
 		a.Def = &def
 		t.number(n, &def)
 	}
-	if restart != nil { // with the start that is set with it
+	if restart != nil { // against the start value that the same action sets
 		a.Restart = restartOf(restart, &def)
 	}
 	return one(a), nil
@@ -107,7 +107,7 @@ func (t *alteration) number(n int16, def *desc.SequenceDef) {
 	t.numbering[n] = def
 }
 
-// retyped returns the sequence of an identity column the column's new type.
+// retyped returns an identity column's sequence, changed to the column's new type.
 func (t *alteration) retyped(n int16, col *desc.Column, to *pg.TypeName) ([]logical.Action, error) {
 	seq := t.sequence(n, col)
 	if col.Identity == 0 || seq == nil {
@@ -125,7 +125,7 @@ func (t *alteration) retyped(n int16, col *desc.Column, to *pg.TypeName) ([]logi
 	return []logical.Action{&logical.SetIdentity{Column: n, Kind: col.Identity, Def: &def}}, nil
 }
 
-// restartOf is the value of RESTART [WITH n].
+// restartOf returns the value of RESTART [WITH n].
 func restartOf(d *pg.DefElem, def *desc.SequenceDef) *int64 {
 	v := def.Start
 	if d.Arg != nil {

@@ -13,7 +13,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// indexStatistics binds SET STATISTICS of an index, whose columns go by number too.
+// indexStatistics binds SET STATISTICS on an index, whose columns may also be given by number.
 func (t *alteration) indexStatistics(c *pg.AlterTableCmd) ([]logical.Action, error) {
 	keys, n := t.rel.Index.Keys, c.Num
 	if c.Name != "" {
@@ -73,7 +73,7 @@ func (t *alteration) usingIndex(k *pg.Constraint, c *logical.Constraint) error {
 	if x == nil || x.Index == nil {
 		return b.Errorf(at, pgerr.UndefinedObject, "index \"%s\" does not exist", k.Indexname)
 	}
-	// A constraint of the index's own is none of this table if the index is not.
+	// If the index belongs to another table, so does its constraint.
 	if holder := b.Catalog.Relation(x.Index.Table); holder != nil {
 		for i := range holder.Uniques {
 			if holder.Uniques[i].Index == x.OID {

@@ -73,10 +73,10 @@ func (b *Binder) rename(n *pg.RenameStmt) (logical.Utility, error) {
 		r.Missing = missing
 		return r, err
 	}
-	if kind == pg.ObjectType_OBJECT_INDEX && rel.Kind != desc.CompositeRel { // as ever, ALTER INDEX renames any relation
+	if kind == pg.ObjectType_OBJECT_INDEX && rel.Kind != desc.CompositeRel { // as in PostgreSQL, ALTER INDEX renames any relation
 		kind = pg.ObjectType_OBJECT_TABLE
 	}
-	if r.Part != logical.ColumnPart { // columns are renamed whatever the relation is called
+	if r.Part != logical.ColumnPart { // RENAME COLUMN accepts any keyword for the relation
 		if err := expectKind(rel, kind); err != nil {
 			return nil, err
 		}
@@ -144,7 +144,7 @@ func (b *Binder) alterOwner(n *pg.AlterOwnerStmt) (logical.Utility, error) {
 	return nil, pgerr.Unsupported("ALTER … OWNER of %s", objectWord(n.ObjectType))
 }
 
-// alterWords are the keywords for the objects, besides relations, that ALTER renames, moves or gives away.
+// alterWords has the keywords of the objects other than relations whose name, schema or owner ALTER can change.
 var alterWords = map[pg.ObjectType]string{
 	pg.ObjectType_OBJECT_SCHEMA: "SCHEMA", pg.ObjectType_OBJECT_ROLE: "ROLE", pg.ObjectType_OBJECT_DATABASE: "DATABASE",
 	pg.ObjectType_OBJECT_LARGEOBJECT: "LARGE OBJECT", pg.ObjectType_OBJECT_STATISTIC_EXT: "STATISTICS",
@@ -157,7 +157,7 @@ var alterWords = map[pg.ObjectType]string{
 	pg.ObjectType_OBJECT_AGGREGATE: "AGGREGATE", pg.ObjectType_OBJECT_TYPE: "TYPE", pg.ObjectType_OBJECT_DOMAIN: "DOMAIN",
 }
 
-// alteredObject finds an object of such a kind.
+// alteredObject resolves an object of a kind in alterWords.
 func (b *Binder) alteredObject(kind pg.ObjectType, n *pg.Node) (desc.ID, error) {
 	if kind == pg.ObjectType_OBJECT_TYPE || kind == pg.ObjectType_OBJECT_DOMAIN {
 		return b.typeObject(bind.Names(n.GetList().GetItems()), kind == pg.ObjectType_OBJECT_DOMAIN)

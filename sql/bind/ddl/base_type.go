@@ -139,7 +139,7 @@ func baseTypeAttribute(t *desc.BaseDef, name string, arg *pg.Node) error {
 	return nil
 }
 
-// typeFunctions finds a base type's functions, and by them the type that it is like.
+// typeFunctions resolves a base type's functions, and from them the built-in type whose representation it shares.
 func (b *Binder) typeFunctions(t *desc.BaseDef, shell *types.Type, given map[string]*pg.Node) error {
 	for _, what := range []string{"input", "output"} {
 		if given[what] == nil {
@@ -173,7 +173,7 @@ func (b *Binder) typeFunctions(t *desc.BaseDef, shell *types.Type, given map[str
 		}
 	}
 	if t.Form != "" {
-		t.Like = types.OIDBytea // as which they are shown where the extension is missing
+		t.Like = types.OIDBytea // its values are printed as bytea if the extension is missing
 		if types.FormNamed(t.Form).Form.Number() {
 			t.Like = types.OIDInt8
 		}
@@ -244,7 +244,7 @@ func (b *Binder) alterBaseType(n *pg.AlterTypeStmt) (logical.Utility, error) {
 	return u, nil
 }
 
-// newStorage parses the storage that a type is to have from now on.
+// newStorage parses the STORAGE option of ALTER TYPE.
 func newStorage(t *types.Type, arg *pg.Node) (*byte, error) {
 	if arg == nil {
 		return nil, pgerr.New(pgerr.SyntaxError, "storage requires a parameter")
@@ -261,7 +261,7 @@ func newStorage(t *types.Type, arg *pg.Node) (*byte, error) {
 	return &def.Storage, nil
 }
 
-// newTypeFunction parses a function that a type is to have from now on, or NONE. It takes those that CREATE TYPE takes.
+// newTypeFunction parses a function option of ALTER TYPE, or NONE. It accepts the same functions as CREATE TYPE.
 func (b *Binder) newTypeFunction(u *logical.AlterBaseType, t *types.Type, option *pg.Node) error {
 	d := option.GetDefElem()
 	into := map[string]**types.OID{"receive": &u.Receive, "send": &u.Send, "subscript": &u.Subscript}[d.Defname]

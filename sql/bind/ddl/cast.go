@@ -101,7 +101,7 @@ func (b *Binder) ownsEither(source, target *types.Type) error {
 	return pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of type %s or type %s", b.FormatType(source), b.FormatType(target))
 }
 
-// castFunction checks that a function can do a cast.
+// castFunction checks that a function's signature fits a cast.
 func (b *Binder) castFunction(fn *function.Func, source, target *types.Type) error {
 	switch {
 	case len(fn.Args) < 1 || len(fn.Args) > 3:
@@ -122,7 +122,7 @@ func (b *Binder) castFunction(fn *function.Func, source, target *types.Type) err
 	return b.CheckExecute(fn)
 }
 
-// checkBinaryCompatible checks that values of a type can be taken for ones of another.
+// checkBinaryCompatible checks that the values of one type can be reinterpreted as another's.
 func (b *Binder) checkBinaryCompatible(source, target *types.Type) error {
 	if !privilege.Superuser(b.Catalog, b.User) {
 		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to create a cast WITHOUT FUNCTION")

@@ -175,7 +175,7 @@ func (b *Binder) refreshCollation(n *pg.AlterCollationStmt) (logical.Utility, er
 	return &logical.RefreshCollation{Collation: oid}, err
 }
 
-// indeterminateCollation is the error of a column or a key that would be stored without a collation.
+// indeterminateCollation returns the error for a column or key that would be stored without a collation.
 func (b *Binder) indeterminateCollation(code pgerr.Code, what string, t *types.Type) error {
 	return pgerr.Newf(code, "no collation was derived for %s with collatable type %s", what, b.FormatType(t)).
 		WithHint("Use the COLLATE clause to set the collation explicitly.")

@@ -22,8 +22,8 @@ func objectWord(kind pg.ObjectType) string {
 	return strings.ReplaceAll(strings.TrimPrefix(kind.String(), "OBJECT_"), "_", " ")
 }
 
-// CommandTag is the tag of a statement that changes the catalog of its database, and "" for others. It is known before the
-// statement is bound, for event triggers.
+// CommandTag returns the tag of a statement that changes its database's catalog, or "" for any other. It needs only the parse
+// tree, since event triggers use the tag before the statement is bound.
 func CommandTag(node *pg.Node) string {
 	if word := created(node); word != "" {
 		return "CREATE " + word
@@ -71,7 +71,7 @@ func CommandTag(node *pg.Node) string {
 	return ""
 }
 
-// ofDatabase leaves out objects that all databases share, and event triggers themselves.
+// ofDatabase excludes shared objects and event triggers.
 func ofDatabase(kind pg.ObjectType, tag string) string {
 	switch kind {
 	case pg.ObjectType_OBJECT_DATABASE, pg.ObjectType_OBJECT_ROLE, pg.ObjectType_OBJECT_TABLESPACE, pg.ObjectType_OBJECT_PARAMETER_ACL, pg.ObjectType_OBJECT_EVENT_TRIGGER:
@@ -140,7 +140,7 @@ func created(node *pg.Node) string {
 	return ""
 }
 
-// alteredKind is the kind of object that an ALTER is about.
+// alteredKind returns the kind of object that an ALTER statement changes.
 func alteredKind(node *pg.Node) (kind pg.ObjectType, ok bool) {
 	switch n := node.Node.(type) {
 	case *pg.Node_AlterTableStmt:

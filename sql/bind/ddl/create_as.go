@@ -10,8 +10,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// CreateAs binds the table of CREATE TABLE AS and SELECT INTO: its columns are those
-// of the query.
+// CreateAs binds the new table of CREATE TABLE AS or SELECT INTO, which has the columns of the query.
 func (b *Binder) CreateAs(n *pg.CreateTableAsStmt) (*logical.CreateTable, error) {
 	query, err := b.Query(n.Query)
 	if err != nil {

@@ -275,7 +275,7 @@ func (b *Binder) tableConstraints(t *logical.CreateTable, n *pg.CreateStmt, defs
 	return t, b.notNullConstraints(t, n, defs)
 }
 
-// serials are the pseudo-types that mean a sequence.
+// serials has the pseudo-types that imply a sequence.
 var serials = map[string]*types.Type{"smallserial": types.Int2, "serial2": types.Int2, "serial": types.Int4, "serial4": types.Int4, "bigserial": types.Int8, "serial8": types.Int8}
 
 func (b *Binder) columnDef(d *pg.ColumnDef, place int) (*desc.Column, *logical.Serial, error) {
@@ -309,7 +309,7 @@ func (b *Binder) columnDef(d *pg.ColumnDef, place int) (*desc.Column, *logical.S
 	return c, nil, err
 }
 
-// sequenceOf is the sequence of a column of an integer type.
+// sequenceOf returns the sequence definition for a column of an integer type.
 func sequenceOf(t *types.Type) desc.SequenceDef {
 	return desc.SequenceDef{Type: t.OID, Start: 1, Increment: 1, Min: 1, Max: limitOf(t), Cache: 1}
 }

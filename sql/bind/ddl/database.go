@@ -89,7 +89,7 @@ func localeOption(db *desc.Database, options map[string]string, d *pg.DefElem) b
 	return true
 }
 
-// otherEncoding rejects a database that is not in UTF8. PostgreSQL makes one only from template0.
+// otherEncoding rejects an encoding other than UTF8. PostgreSQL allows one only with template0.
 func otherEncoding(encoding, template string) error {
 	if template == "template0" {
 		return pgerr.Unsupported("a database with encoding %s", encoding).WithHint("Use UTF8. Clients and dumps may have another client_encoding.")

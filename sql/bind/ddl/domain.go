@@ -79,7 +79,7 @@ func (b *Binder) createDomain(n *pg.CreateDomainStmt) (logical.Utility, error) {
 	return c, nil
 }
 
-// nonDomainConstraints are the constraints that domains do not have.
+// nonDomainConstraints has the kinds of constraint that domains do not support.
 var nonDomainConstraints = map[pg.ConstrType]string{pg.ConstrType_CONSTR_UNIQUE: "unique", pg.ConstrType_CONSTR_PRIMARY: "primary key",
 	pg.ConstrType_CONSTR_EXCLUSION: "exclusion", pg.ConstrType_CONSTR_FOREIGN: "foreign key"}
 
@@ -101,7 +101,7 @@ func (b *Binder) domainCheck(def *desc.DomainDef, k *pg.Constraint) (*desc.Check
 	return &desc.Check{Name: c.Name, Expr: c.Expr, NotValid: c.NotValid}, nil
 }
 
-// domain finds a domain and how it is made.
+// domain resolves a domain and returns its definition.
 func (b *Binder) domain(parts []string) (*desc.Type, error) {
 	t, err := b.userType(parts)
 	if err != nil {

@@ -24,7 +24,7 @@ func (b *Binder) drop(n *pg.DropStmt) (logical.Utility, error) {
 	return u, err
 }
 
-// ownNames are the kinds of object that errors call by their own name, whatever the statement does.
+// ownNames has the kinds of object that errors call by their own keyword, whichever one the statement uses.
 var ownNames = []pg.ObjectType{pg.ObjectType_OBJECT_TABLE, pg.ObjectType_OBJECT_INDEX, pg.ObjectType_OBJECT_VIEW, pg.ObjectType_OBJECT_MATVIEW,
 	pg.ObjectType_OBJECT_SEQUENCE, pg.ObjectType_OBJECT_TYPE, pg.ObjectType_OBJECT_DOMAIN, pg.ObjectType_OBJECT_TRIGGER}
 

@@ -53,7 +53,7 @@ func (b *Binder) checkForeignConstraint(k *pg.Constraint) error {
 	return b.Errorf(k.Location, pgerr.FeatureNotSupported, "%s constraints are not supported on foreign tables", what)
 }
 
-// alterColumnOptions changes the options that a foreign-data wrapper reads of a column.
+// alterColumnOptions changes a column's options for its foreign-data wrapper.
 func alterColumnOptions(c *desc.Column, list []*pg.Node) (err error) {
 	c.ForWrapper, err = genericOptions(c.ForWrapper, list)
 	return err

@@ -67,11 +67,11 @@ func signatureError(err error) error {
 	return e
 }
 
-// parameterModes are pg_proc's letters.
+// parameterModes has the codes of pg_proc.proargmodes.
 var parameterModes = map[pg.FunctionParameterMode]byte{pg.FunctionParameterMode_FUNC_PARAM_OUT: 'o', pg.FunctionParameterMode_FUNC_PARAM_INOUT: 'b',
 	pg.FunctionParameterMode_FUNC_PARAM_VARIADIC: 'v', pg.FunctionParameterMode_FUNC_PARAM_TABLE: 't'}
 
-// parameters binds the parameters, and returns the types of those that are results.
+// parameters binds the parameters, and returns the types of the output parameters.
 func (b *Binder) parameters(f *desc.Function, list []*pg.Node) (results []*types.Type, err error) {
 	invalid := func(format string, args ...any) error {
 		return pgerr.Newf(pgerr.InvalidFunctionDefinition, format, args...)
@@ -120,7 +120,7 @@ func (b *Binder) parameters(f *desc.Function, list []*pg.Node) (results []*types
 			return nil, invalid("VARIADIC parameter must be an array")
 		}
 		if a.Name != "" && slices.ContainsFunc(f.Args, func(o desc.Argument) bool {
-			// An input and a column of the result may have one name.
+			// An input and an output parameter may have the same name.
 			return o.Name == a.Name && (o.Input() == a.Input() || o.Mode == 'b' || a.Mode == 'b')
 		}) {
 			return nil, invalid("parameter name \"%s\" used more than once", a.Name)
@@ -363,7 +363,7 @@ func (o *functionOptions) configure(n *pg.VariableSetStmt) error {
 	return nil
 }
 
-// language finds the language that the body is in.
+// language resolves the function's language.
 func (o *functionOptions) language(body bool) error {
 	if o.lang == "" {
 		if !body {
@@ -511,7 +511,7 @@ func (b *Binder) routineNamed(n *pg.ObjectWithArgs, kind pg.ObjectType) (*functi
 var routineKinds = map[pg.ObjectType][]function.Kind{pg.ObjectType_OBJECT_FUNCTION: {function.Scalar, function.Window, function.Aggregate},
 	pg.ObjectType_OBJECT_PROCEDURE: {function.Procedure}, pg.ObjectType_OBJECT_AGGREGATE: {function.Aggregate}}
 
-// signature is a function's name with the types of its arguments.
+// signature returns a function's name with its argument types.
 func (b *Binder) signature(f *function.Func) string {
 	args := make([]string, len(f.Args))
 	for i, t := range f.Args {

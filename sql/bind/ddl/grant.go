@@ -351,7 +351,8 @@ func (b *Binder) functionNamed(n *pg.ObjectWithArgs, word string, kinds []functi
 	return nil, pgerr.Newf(pgerr.UndefinedFunction, "%s %s(%s) does not exist", missing, shown, strings.Join(words, ", "))
 }
 
-// mayListOutputs recognizes a list of a procedure's arguments without IN and OUT. The SQL standard has OUT parameters in it too.
+// mayListOutputs reports whether a procedure's argument list has no modes. By the SQL standard it may then include OUT
+// parameters.
 func mayListOutputs(n *pg.ObjectWithArgs, word string) bool {
 	return (word == "procedure" || word == "routine") && len(n.Objfuncargs) > 0 && !slices.ContainsFunc(n.Objfuncargs, func(a *pg.Node) bool {
 		return a.GetFunctionParameter().GetMode() != pg.FunctionParameterMode_FUNC_PARAM_DEFAULT
@@ -424,8 +425,8 @@ func (b *Binder) membershipOption(g *logical.GrantRole, d *pg.DefElem) error {
 	return nil
 }
 
-// relationsIn are the tables of a schema, views among them, or its sequences: kind by kind, in the order in which PostgreSQL
-// comes to the first that has an error.
+// relationsIn returns the tables and views of a schema, or its sequences. They are ordered by kind as in PostgreSQL, so that
+// the same error is reported first.
 func (b *Binder) relationsIn(schema types.OID, sequences bool) []desc.ID {
 	var list []*desc.Relation
 	for o := range b.Catalog.All(desc.ClassRelation) {

@@ -83,7 +83,7 @@ func (b *Binder) createIndex(n *pg.IndexStmt) (logical.Utility, error) {
 	return index, err
 }
 
-// HypotheticalIndex binds an index that will not be built. That takes the right to read a column of the table, not to own it.
+// HypotheticalIndex binds an index that will not be built. It requires SELECT on a column of the table instead of ownership.
 func (b *Binder) HypotheticalIndex(n *pg.IndexStmt) (*logical.CreateIndex, error) {
 	rel, err := b.Named(n.Relation)
 	if err != nil {
@@ -115,7 +115,7 @@ func (b *Binder) HypotheticalIndex(n *pg.IndexStmt) (*logical.CreateIndex, error
 	return index, nil
 }
 
-// indexExprs are the expressions of an index, which are bound before anything else of it is looked at.
+// indexExprs has the expressions of an index, which are bound before the rest of its definition is checked.
 type indexExprs struct {
 	keys  map[*pg.Node]expr.Expr
 	where expr.Expr
@@ -297,7 +297,7 @@ func (b *Binder) Indexable(method string, k *desc.IndexKey) error {
 			return err
 		}
 		return bind.UnsupportedClass(system.OwnDefault(b.Catalog, "btree", t).Name)
-	case t.BaseType().Like != nil, t == types.Unknown: // values of a user's base type, or of none yet, have no order
+	case t.BaseType().Like != nil, t == types.Unknown: // a user-defined base type or an unknown type has no order
 	case method == "btree" || access.Methods[method].Own:
 		return keycodec.Supported(t)
 	case system.Provided(b.Catalog, system.OperatorClass(system.AccessMethod(method), t, "")):
@@ -355,8 +355,7 @@ func (b *Binder) includeAndPredicate(s *bind.TableScope, def *desc.IndexDef, inc
 	return err
 }
 
-// exclusion binds EXCLUDE: an index, and for each of its keys the operator that is not to be true of two
-// rows for all keys at once.
+// exclusion binds an EXCLUDE constraint: an index, and an operator for each key. No two rows may satisfy all the operators.
 func (b *Binder) exclusion(s *bind.TableScope, k *pg.Constraint, c *logical.Constraint) error {
 	keys := make([]*pg.Node, len(k.Exclusions))
 	for i, n := range k.Exclusions {
@@ -423,13 +422,13 @@ func (b *Binder) exclusionOperatorNamed(key *desc.IndexKey, method, name string)
 		return 0, pgerr.Newf(pgerr.WrongObjectType, "operator %s is not a member of operator family \"%s\"", b.operatorSignature(op), family).
 			WithDetail("The exclusion operator must be related to the index operator class for the constraint.")
 	}
-	if key.Support != "" { // such an index has the terms of its values, and not the values that would have to be compared
+	if key.Support != "" { // such an index stores terms, not the values that the constraint compares
 		return 0, pgerr.Unsupported("an exclusion constraint by operator class \"%s\"", cmp.Or(key.OpClassName, b.defaultClass(method, t)))
 	}
 	return op.OID, nil
 }
 
-// operatorClass puts the operator class that an index names into its key.
+// operatorClass resolves the operator class of an index key.
 func (b *Binder) operatorClass(k *desc.IndexKey, method string, parts []string) error {
 	name, t := parts[len(parts)-1], b.Catalog.Type(k.Type)
 	if f, err := b.LookupOperatorFamily(pg.ObjectType_OBJECT_OPCLASS, method, parts); err == nil && f.OID >= desc.FirstUser {

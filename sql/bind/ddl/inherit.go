@@ -16,8 +16,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// parents binds INHERITS, or the table that a new one is a partition of, and gives the new
-// table their columns and checks (PostgreSQL's MergeAttributes).
+// parents binds INHERITS or PARTITION OF, and copies the parents' columns and checks to the new table, like PostgreSQL's
+// MergeAttributes.
 func (b *Binder) parents(t *logical.CreateTable, n *pg.CreateStmt) error {
 	if n.Partspec != nil && n.Partbound == nil && len(n.InhRelations) > 0 {
 		return pgerr.New(pgerr.InvalidObjectDefinition, "cannot create partitioned table as inheritance child")
@@ -65,7 +65,7 @@ func (b *Binder) inheritable(t *logical.CreateTable, rel *desc.Relation, partiti
 	return nil
 }
 
-// inheritColumns adds a parent's columns and checks to those there are.
+// inheritColumns merges a parent's columns and checks into the new table.
 func (b *Binder) inheritColumns(t *logical.CreateTable, rel *desc.Relation) error {
 	moved := map[int16]int16{}
 	for i := range rel.Columns {
@@ -144,7 +144,7 @@ func checkDefaultConflicts(columns []desc.Column) error {
 	return nil
 }
 
-// sameColumn checks that a column may be taken for another of its name.
+// sameColumn checks that two columns of the same name can be merged.
 func (b *Binder) sameColumn(what string, c, other *desc.Column) error {
 	from, to := b.Catalog.Type(c.Type), b.Catalog.Type(other.Type)
 	if from != to || c.Mod != other.Mod {
@@ -379,7 +379,7 @@ func boundLocation(n *pg.PartitionBoundSpec) int32 {
 	return n.Location
 }
 
-// rangeEnd binds one end of a range; after MINVALUE or MAXVALUE there is nothing else.
+// rangeEnd binds one bound of a range partition. MINVALUE or MAXVALUE must be followed only by the same.
 func (b *Binder) rangeEnd(parent *desc.Relation, list []*pg.Node) ([]logical.BoundValue, error) {
 	var out []logical.BoundValue
 	for i, node := range list {

@@ -58,7 +58,7 @@ func (b *Binder) createAccessMethod(n *pg.CreateAmStmt) (logical.Utility, error)
 	return &logical.CreatePlain{What: "ACCESS METHOD", Object: &desc.AccessMethod{Plain: desc.Plain{Name: n.Amname}, Handler: fn.OID, Index: index}}, nil
 }
 
-// createConversion binds CREATE CONVERSION: one by the function that the system's own conversion between the encodings has.
+// createConversion binds CREATE CONVERSION, which must name the function of the built-in conversion between the encodings.
 func (b *Binder) createConversion(n *pg.CreateConversionStmt) (logical.Utility, error) {
 	place, err := b.qualifiedNewName(n.ConversionName)
 	if err != nil {

@@ -215,7 +215,7 @@ func (b *Binder) likeIndexes(t *logical.CreateTable, rel *desc.Relation, moved m
 	}
 }
 
-// likeIndex is an index over the columns of another table.
+// likeIndex returns a copy of an index over the columns of another table.
 func likeIndex(from *desc.IndexDef, moved map[int16]int16) desc.IndexDef {
 	def := *from
 	def.Keys = append([]desc.IndexKey(nil), def.Keys...)

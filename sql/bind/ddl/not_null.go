@@ -75,7 +75,7 @@ type notNullDeclaration struct {
 	noInherit     bool
 }
 
-// notNullDeclarations returns those of a new table by the name of their column.
+// notNullDeclarations returns the NOT NULL declarations of a new table, by column name.
 func (b *Binder) notNullDeclarations(t *logical.CreateTable, n *pg.CreateStmt, defs []*pg.ColumnDef) (map[string][]notNullDeclaration, error) {
 	all := map[string][]notNullDeclaration{}
 	for i, d := range defs {

@@ -226,7 +226,7 @@ func numbered(method string, n *pg.CreateOpClassItem) error {
 	return nil
 }
 
-// addMember adds a member, which may be there once.
+// addMember adds a member, and rejects a duplicate.
 func addMember(list []desc.FamilyMember, m desc.FamilyMember, what string, b *Binder) ([]desc.FamilyMember, error) {
 	if slices.ContainsFunc(list, func(o desc.FamilyMember) bool { return o.Number == m.Number && o.Left == m.Left && o.Right == m.Right }) {
 		return nil, invalidObject("%s number %d for (%s,%s) appears more than once", what, m.Number, b.FormatType(b.Catalog.Type(m.Left)), b.FormatType(b.Catalog.Type(m.Right)))
@@ -276,7 +276,7 @@ func checkSupportFunction(method string, number int32, args []*types.Type, resul
 	return nil
 }
 
-// classObject finds the operator class or family that a statement names: its method is named first.
+// classObject resolves an operator class or family. The first part of its name is the access method.
 func (b *Binder) classObject(kind pg.ObjectType, list []*pg.Node) (desc.ID, error) {
 	parts := bind.Names(list)
 	f, err := b.LookupOperatorFamily(kind, parts[0], parts[1:])
@@ -309,8 +309,8 @@ func (b *Binder) dropClasses(d *logical.Drop, n *pg.DropStmt) (logical.Utility, 
 	return d, nil
 }
 
-// exactDefaultClass names the class that is marked as the default one for a type itself. A domain may have one, though its values are
-// indexed by that of the type below.
+// exactDefaultClass returns the name of the default operator class for exactly this type. A domain may have one, although
+// indexes use that of its base type.
 func (b *Binder) exactDefaultClass(method string, t types.OID) string {
 	for o := range b.Catalog.All(desc.ClassOpClass) {
 		if c := o.(*desc.OperatorClass); c.Default && c.Method == method && c.Input == t {

@@ -43,7 +43,7 @@ func (b *Binder) createOperator(n *pg.DefineStmt) (logical.Utility, error) {
 			given[d.Defname] = optionNames(d.Arg)
 		case "hashes":
 			op.Hashes = on
-		case "merges", "sort1", "sort2", "ltcmp", "gtcmp": // but for the first, of old
+		case "merges", "sort1", "sort2", "ltcmp", "gtcmp": // all but the first are obsolete
 			op.Merges = on
 		default:
 			b.warning(pgerr.SyntaxError, "operator attribute \"%s\" not recognized", d.Defname)
@@ -147,8 +147,7 @@ func (b *Binder) estimator(what string, parts []string, args ...*types.Type) (ty
 	return fn.OID, nil
 }
 
-// otherOperator is the operator that another names as its commutator or negator; it may be
-// still to come.
+// otherOperator returns the operator that is named as a commutator or negator. It need not exist yet.
 func (b *Binder) otherOperator(parts []string, left, right *types.Type) (*desc.Operator, error) {
 	if parts == nil {
 		return nil, nil

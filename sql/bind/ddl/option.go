@@ -31,7 +31,7 @@ func optionText(n *pg.Node) string {
 	return "true"
 }
 
-// optionNames is an option that names an object.
+// optionNames returns the qualified name that an option gives.
 func optionNames(n *pg.Node) []string {
 	switch {
 	case n.GetTypeName() != nil:
@@ -57,7 +57,7 @@ var optionKinds = func() map[string]string {
 	return kinds
 }()
 
-// checkNames rejects options that are no names and must be.
+// checkNames rejects an option whose value must be a name, but is not.
 func checkNames(options []*pg.Node) error {
 	for _, o := range options {
 		d := o.GetDefElem()

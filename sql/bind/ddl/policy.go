@@ -141,7 +141,7 @@ func noPolicy(r *desc.Relation, name string) error {
 	return pgerr.Newf(pgerr.UndefinedObject, "policy \"%s\" for table \"%s\" does not exist", name, r.Name)
 }
 
-// policyRoles are the roles that a policy is for; 0 is PUBLIC.
+// policyRoles returns the roles to which a policy applies. 0 is PUBLIC.
 func (b *Binder) policyRoles(list []*pg.Node) ([]types.OID, error) {
 	var roles []types.OID
 	for _, n := range list {

@@ -275,7 +275,7 @@ func (b *Binder) publishesSchemas(p *desc.Publication) bool {
 	return false
 }
 
-// publishable checks that a relation of the user's can be published.
+// publishable checks that a user's relation can be published.
 func (b *Binder) publishable(rel *desc.Relation) error {
 	what := ""
 	switch {

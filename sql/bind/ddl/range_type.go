@@ -81,7 +81,7 @@ func (b *Binder) createRange(n *pg.CreateRangeStmt) (logical.Utility, error) {
 	return c, err
 }
 
-// rangeClass is the btree operator class by which a range type compares its bounds.
+// rangeClass resolves the B-tree operator class by which a range type compares its bounds.
 func (b *Binder) rangeClass(t *types.Type, option *pg.Node) (types.OID, error) {
 	const method = "btree"
 	if option == nil && b.ComparesByClass(t) {
@@ -102,7 +102,7 @@ func (b *Binder) rangeClass(t *types.Type, option *pg.Node) (types.OID, error) {
 	if err := b.operatorClass(&k, method, parts); err != nil {
 		return 0, err
 	}
-	if k.OpClass == 0 { // the usual one
+	if k.OpClass == 0 { // the default class
 		return b.rangeClass(t, nil)
 	}
 	if own, ok := b.Catalog.Get(desc.ClassOpClass, k.OpClass).(*desc.OperatorClass); ok && b.OrdersAsType(own, t) {

@@ -19,7 +19,7 @@ import (
 type roleOptions struct {
 	set        []func(*desc.Role)
 	named      map[string]bool
-	only       bool // nothing but the password
+	only       bool // only the password is set
 	password   *string
 	noPassword bool
 	lists      map[string][]types.OID
@@ -87,7 +87,7 @@ func (b *Binder) roleOptions(options []*pg.Node) (*roleOptions, error) {
 	return r, nil
 }
 
-// checkNotReserved rejects to change a predefined role that is named.
+// checkNotReserved rejects a change to a predefined role.
 func checkNotReserved(r *pg.RoleSpec) error {
 	if r.GetRoletype() != pg.RoleSpecType_ROLESPEC_CSTRING || !strings.HasPrefix(r.Rolename, "pg_") {
 		return nil
@@ -146,7 +146,7 @@ func SettingValue(n *pg.VariableSetStmt) string {
 	return strings.Join(parts, ", ")
 }
 
-// zoneInterval is the value of SET TIME ZONE INTERVAL '…' HOUR TO MINUTE.
+// zoneInterval returns the value of SET TIME ZONE INTERVAL '…' HOUR TO MINUTE.
 func zoneInterval(t *pg.TypeCast) string {
 	var mods []string
 	for _, m := range t.TypeName.Typmods {

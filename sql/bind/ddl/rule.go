@@ -48,7 +48,7 @@ func (b *Binder) createRule(n *pg.RuleStmt) (logical.Utility, error) {
 	}}, nil
 }
 
-// selectRule binds a rule on SELECT, which is the query of a view: a table becomes one by it.
+// selectRule binds an ON SELECT rule, which defines the query of a view and turns a table into a view.
 func (b *Binder) selectRule(rel *desc.Relation, n *pg.RuleStmt) (logical.Utility, error) {
 	if rel.View == nil {
 		kind := "tables"

@@ -61,7 +61,7 @@ func (b *Binder) targetSchema(r *pg.RangeVar, temp bool) (types.OID, error) {
 	return 0, pgerr.New(pgerr.InvalidSchemaName, "no schema has been selected to create in")
 }
 
-// currentSchema is the first that search_path names, but for the temporary one; 0 if there is none.
+// currentSchema returns the first schema in search_path other than the temporary one, or 0.
 func (b *Binder) currentSchema() types.OID {
 	for _, s := range b.SearchPath {
 		if s != b.TempSchema && (s != types.PgCatalog || b.NamesCatalog != nil && b.NamesCatalog()) {

@@ -19,7 +19,7 @@ var plainKinds = map[pg.ObjectType]types.OID{pg.ObjectType_OBJECT_EVENT_TRIGGER:
 var plainWords = map[types.OID]string{desc.ClassEventTrigger: "event trigger", desc.ClassPublication: "publication", desc.ClassSubscription: "subscription",
 	desc.ClassForeignWrapper: "foreign-data wrapper", desc.ClassForeignServer: "server"}
 
-// plainNamed finds one by its name.
+// plainNamed resolves an object of a kind in plainKinds.
 func (b *Binder) plainNamed(class types.OID, name string) (desc.ID, error) {
 	o := b.Catalog.Find(desc.Lookup{Class: class, Name: name})
 	if o == nil {

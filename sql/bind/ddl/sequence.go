@@ -71,8 +71,7 @@ func (b *Binder) alterSequence(n *pg.AlterSeqStmt) (logical.Utility, error) {
 	return a, nil
 }
 
-// ownedBy finds the column of OWNED BY, for a sequence of a schema and an owner; NONE has
-// OID 0.
+// ownedBy resolves the column of OWNED BY for a sequence with the given schema and owner. It returns OID 0 for NONE.
 func (b *Binder) ownedBy(d *pg.DefElem, schema, owner types.OID) (*desc.ID, error) {
 	parts := bind.Names(d.Arg.GetList().Items)
 	if len(parts) == 1 {
@@ -108,12 +107,12 @@ func (b *Binder) ownedBy(d *pg.DefElem, schema, owner types.OID) (*desc.ID, erro
 	return &desc.ID{Class: desc.ClassRelation, OID: t.OID, Sub: n}, nil
 }
 
-// sequenceOptions parses the options of a new sequence, of the type that d has.
+// sequenceOptions parses the options of a new sequence, whose type d already has.
 func (b *Binder) sequenceOptions(d *desc.SequenceDef, options []*pg.Node) error {
 	return b.sequenceParameters(d, options, true)
 }
 
-// sequenceChanges parses the options by which a sequence is changed.
+// sequenceChanges parses the options of ALTER SEQUENCE.
 func (b *Binder) sequenceChanges(d *desc.SequenceDef, options []*pg.Node) error {
 	return b.sequenceParameters(d, options, false)
 }
@@ -219,7 +218,7 @@ func (b *Binder) sequenceParameters(d *desc.SequenceDef, options []*pg.Node, fre
 	return nil
 }
 
-// limitOf is the largest value of an integer type.
+// limitOf returns the largest value of an integer type.
 func limitOf(t *types.Type) int64 {
 	switch t {
 	case types.Int2:

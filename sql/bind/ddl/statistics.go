@@ -149,7 +149,7 @@ func (b *Binder) addStatisticsKey(o *desc.StatisticsObject, rel *desc.Relation, 
 	return err
 }
 
-// statisticsNamed finds a statistics object; the missing one is named as errors do.
+// statisticsNamed resolves a statistics object by its possibly qualified name.
 func (b *Binder) statisticsNamed(parts []string) (*desc.StatisticsObject, error) {
 	name := parts[len(parts)-1]
 	path := b.SearchPath

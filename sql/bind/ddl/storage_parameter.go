@@ -134,7 +134,7 @@ func StorageParameterNames() []string {
 	return names
 }
 
-// parameterName is a parameter's name with its namespace, which pg_dump writes as one word.
+// parameterName returns a parameter's name with its namespace, which pg_dump writes as one word.
 func parameterName(d *pg.DefElem) string {
 	if d.Defnamespace == "datapunk" || d.Defnamespace == "toast" {
 		return d.Defnamespace + "." + d.Defname
@@ -160,7 +160,7 @@ func storageParameters(on byte, list []*pg.Node) ([]string, error) {
 			continue
 		}
 		if d.Defname == "pg_attver" && on == 'c' {
-			continue // PostgreSQL 15.20 writes it into dumps, and does not heed it either
+			continue // PostgreSQL 15.20 writes it into dumps, and ignores it too
 		}
 		i := slices.IndexFunc(parameters, func(p parameter) bool {
 			if toast {

@@ -176,7 +176,7 @@ func (b *Binder) createSubscription(n *pg.CreateSubscriptionStmt) (logical.Utili
 	}}, nil
 }
 
-// checkDistinctPublications rejects a list in which a publication comes twice.
+// checkDistinctPublications rejects a list with a duplicate publication.
 func checkDistinctPublications(list []string) ([]string, error) {
 	for i, name := range list {
 		if slices.Contains(list[:i], name) {
@@ -400,7 +400,7 @@ func (b *Binder) alterSubscribedPublications(a *logical.AlterPlain, n *pg.AlterS
 		s.Publications = list
 		return nil
 	}
-	// Where the change fails, it does so again when the statement runs, after the rights are checked.
+	// An invalid change fails again when the statement runs, after the privilege checks.
 	if s := b.Catalog.Get(a.Object.Class, a.Object.OID).(*desc.Subscription).Copy(); o.on("refresh", true) && a.Change(s) == nil {
 		a.Refresh = &logical.Refresh{Subscription: s.(*desc.Subscription), Copy: o.on("copy_data", true), Alone: "ALTER SUBSCRIPTION with refresh"}
 		if n.Kind != pg.AlterSubscriptionType_ALTER_SUBSCRIPTION_DROP_PUBLICATION {

@@ -13,7 +13,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// Tablespace finds the one that a statement names; 0 if it names none.
+// Tablespace returns the OID of the tablespace that a statement names, or 0 if it names none.
 func (b *Binder) Tablespace(name string) (types.OID, error) {
 	if name == "" {
 		return 0, nil

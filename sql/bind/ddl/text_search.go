@@ -24,7 +24,7 @@ const (
 	parserWords        = "TEXT SEARCH PARSER"
 )
 
-// qualifiedNewName is the name that something new gets, and the schema in which the user may make it.
+// qualifiedNewName returns the name and schema of a new object, and checks that the user may create it there.
 func (b *Binder) qualifiedNewName(n []*pg.Node) (p desc.Placed, err error) {
 	parts := bind.Names(n)
 	p.Name = parts[len(parts)-1]
@@ -155,7 +155,7 @@ type parserFunction struct {
 // parserFunctions lists the functions of the only text search parser, by their option names in CREATE TEXT SEARCH PARSER.
 var parserFunctions = []parserFunction{{"start", "prsd_start", 2}, {"gettoken", "prsd_nexttoken", 3}, {"end", "prsd_end", 1}, {"headline", "prsd_headline", 3}, {"lextypes", "prsd_lextype", 1}}
 
-// createSearchParser binds CREATE TEXT SEARCH PARSER: one of the functions of the system's own.
+// createSearchParser binds CREATE TEXT SEARCH PARSER, which must name the functions of the built-in parser.
 func (b *Binder) createSearchParser(n *pg.DefineStmt) (logical.Utility, error) {
 	if !privilege.Superuser(b.Catalog, b.User) {
 		return nil, pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to create text search parsers")
@@ -202,8 +202,8 @@ func searchOption(d *pg.DefElem) desc.SearchOption {
 	return desc.SearchOption{Name: d.Defname, Value: optionText(d.Arg), Number: d.Arg.GetInteger() != nil || d.Arg.GetFloat() != nil}
 }
 
-// alterSearchDictionary binds ALTER TEXT SEARCH DICTIONARY, which sets options, or without a value removes them. As it makes
-// another dictionary, it also has files read again.
+// alterSearchDictionary binds ALTER TEXT SEARCH DICTIONARY, which sets options, or removes those without a value. It creates
+// the dictionary anew, so its files are read again.
 func (b *Binder) alterSearchDictionary(n *pg.AlterTSDictionaryStmt) (logical.Utility, error) {
 	id, err := b.builtinNamed(desc.ClassTSDictionary, bind.Names(n.Dictname))
 	return &logical.AlterPlaced{What: dictionaryWords, Object: id, Change: func(o desc.PlacedObject) error {
@@ -289,7 +289,8 @@ func (b *Binder) changeMapping(c *desc.SearchConfig, n *pg.AlterTSConfigurationS
 	return nil
 }
 
-// dropSearch binds DROP of objects of text search, conversions and access methods: of each the system has some, and users have others.
+// dropSearch binds DROP for text search objects, conversions and access methods. Each kind has built-in and user-defined
+// instances.
 func (b *Binder) dropSearch(d *logical.Drop, n *pg.DropStmt) (logical.Utility, error) {
 	class := builtinKinds[n.RemoveType]
 	d.What = objectWord(n.RemoveType)

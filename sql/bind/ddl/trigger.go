@@ -16,7 +16,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// relationKinds are the keywords that errors have for kinds of relation.
+// relationKinds has the names of the kinds of relation in error messages.
 var relationKinds = map[desc.RelKind]string{desc.ForeignTable: "a foreign table", desc.Table: "a table", desc.ViewKind: "a view", desc.MatView: "a materialized view", desc.Index: "an index",
 	desc.SequenceKind: "a sequence", desc.CompositeRel: "a composite type"}
 

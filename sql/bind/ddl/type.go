@@ -47,8 +47,8 @@ func (b *Binder) alterEnum(n *pg.AlterEnumStmt) (logical.Utility, error) {
 // userType finds a type that a statement names.
 func (b *Binder) userType(parts []string) (*types.Type, error) { return b.LookupType(parts, -1) }
 
-// typeObject finds the type that ALTER TYPE or DOMAIN changes as a whole, by the object
-// that it is: a relation for a composite type.
+// typeObject resolves the type that ALTER TYPE or ALTER DOMAIN changes as a whole to its catalog object, which is a relation
+// for a composite type.
 func (b *Binder) typeObject(parts []string, domain bool) (desc.ID, error) {
 	t, err := b.userType(parts)
 	if err != nil {

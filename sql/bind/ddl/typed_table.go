@@ -11,7 +11,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// rowTypeOf finds the composite type that a typed table is of.
+// rowTypeOf resolves the composite type of a typed table.
 func (b *Binder) rowTypeOf(n *pg.TypeName) (*desc.Relation, error) {
 	t, _, err := b.TypeName(n)
 	if err != nil {
@@ -24,7 +24,7 @@ func (b *Binder) rowTypeOf(n *pg.TypeName) (*desc.Relation, error) {
 	return nil, pgerr.Newf(pgerr.WrongObjectType, "type %s is not a composite type", b.FormatType(t))
 }
 
-// typedColumns are the columns that a table has from its type.
+// typedColumns returns the columns that a typed table takes from its type.
 func typedColumns(of *desc.Relation) []desc.Column {
 	var list []desc.Column
 	for _, c := range of.Columns {
@@ -48,7 +48,7 @@ func (b *Binder) typedOptions(columns []desc.Column, defs []*pg.ColumnDef, d *pg
 	return nil
 }
 
-// typedTables are the tables of a composite type; without CASCADE there may be none.
+// typedTables returns the typed tables of a composite type. Without CASCADE it fails if there are any.
 func (b *Binder) typedTables(r *desc.Relation, cascade bool) ([]types.OID, error) {
 	var list []types.OID
 	for _, id := range b.Catalog.Dependents(desc.ID{Class: desc.ClassType, OID: r.RowType}) {
@@ -63,7 +63,7 @@ func (b *Binder) typedTables(r *desc.Relation, cascade bool) ([]types.OID, error
 	return list, nil
 }
 
-// typed binds an action on attributes for the tables of the type.
+// typed binds an action of ALTER TYPE for each typed table of the type.
 func (b *Binder) typed(a *logical.Alter, c *pg.AlterTableCmd) error {
 	tables, err := b.typedTables(a.Bound, c.Behavior == pg.DropBehavior_DROP_CASCADE)
 	if err != nil {

@@ -92,10 +92,10 @@ func origins(q *logical.Query) (list []desc.ColumnOrigin) {
 	return list
 }
 
-// outputColumn is a column of a relation that has the columns of a query.
+// outputColumn returns the column definition for an output column of a query.
 func outputColumn(name string, e expr.Expr) desc.Column {
 	c := desc.Column{Name: name, Type: e.Type().OID, Mod: e.Mod(), Collation: e.Collation()}
-	if e.Type().Collation == 0 { // that under which a condition compares
+	if e.Type().Collation == 0 { // a boolean records only the collation of its inputs
 		c.Collation = 0
 	}
 	return c
