@@ -20,6 +20,7 @@ import (
 	_ "datapunk/ext/datapunk"
 	_ "datapunk/feature/operate/console"
 	_ "datapunk/feature/operate/metrics"
+	_ "datapunk/feature/schema/history"
 	_ "datapunk/feature/security/credcheck"
 	_ "datapunk/feature/security/ldapsync"
 	_ "datapunk/feature/security/scim"
