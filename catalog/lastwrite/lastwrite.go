@@ -35,3 +35,11 @@ func Record(ctx context.Context, txn kv.Txn, database, table types.OID, at time.
 		return kv.Cell{Value: binary.BigEndian.AppendUint64(nil, uint64(kv.TimestampOf(at)))}, nil
 	})
 }
+
+// Forget removes the record of a dropped table.
+func Forget(ctx context.Context, txn kv.Txn, database, table types.OID) error {
+	if last, err := Read(txn, database, table); last == 0 {
+		return err
+	}
+	return txn.UpdateCell(ctx, cell(database, table), func(kv.Cell) (kv.Cell, error) { return kv.Cell{}, nil })
+}

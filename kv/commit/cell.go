@@ -139,13 +139,18 @@ func (s *Pipeline) RedoCell(key, value []byte, r *stream.Record) error {
 	return s.logCell(key, nil, value, r)
 }
 
-// logCell writes a cell's crash recovery value (Cell.Kept) to the WAL, without a sync. redone is the record that a
-// follower is replaying, or nil.
+// logCell writes a cell's crash recovery value (Cell.Kept) to the WAL, without a sync. An empty value removes the
+// cell. redone is the record that a follower is replaying, or nil.
 func (s *Pipeline) logCell(key, old, value []byte, redone *stream.Record) (err error) {
 	c := Command{Batch: s.Store.NewBatch(), Durability: kv.Async}
 	defer s.Store.Discard(c.Batch)
 	bare := store.AppendBare(nil, key)
-	if err := c.Batch.Set(bare, value, nil); err != nil {
+	if len(value) == 0 {
+		err = c.Batch.Delete(bare, nil)
+	} else {
+		err = c.Batch.Set(bare, value, nil)
+	}
+	if err != nil {
 		return store.Wrap("write cell", err)
 	}
 	s.mu.Lock()

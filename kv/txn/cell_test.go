@@ -63,6 +63,16 @@ func TestCellAhead(t *testing.T) {
 	if got := read(db); got != "2 2" {
 		t.Errorf("after a clean stop the cell is %s", got)
 	}
+	update("", "")
+	crashed = open(mem.CrashClone(vfs.CrashCloneCfg{}))
+	s := crashed.NewSession()
+	if c, err := s.Begin(kv.TxnOptions{}).ReadCell(key); c.Value != nil || err != nil {
+		t.Errorf("an emptied cell is still stored: %v", err)
+	}
+	s.Close()
+	if err := crashed.Close(); err != nil {
+		t.Fatal(err)
+	}
 	if err := db.Close(); err != nil {
 		t.Fatal(err)
 	}

@@ -109,6 +109,10 @@ func init() { // not an initializer, since the callbacks refer back to the list
 			rollbackTo: func(s *Session, sp *savepoint) { s.counts = s.counts[:sp.counts] },
 			release:    func(s *Session, sp *savepoint) { s.recount(sp.counts) },
 		},
+		{ // The times of the last writes to dropped tables.
+			preCommit: (*Session).findDropped,
+			commit:    (*Session).forgetWrites,
+		},
 		{ // Cumulative statistics.
 			commit: (*Session).flushStats,
 			abort:  (*Session).flushStats,

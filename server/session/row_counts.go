@@ -9,6 +9,8 @@ import (
 	"datapunk/catalog/lastwrite"
 	"datapunk/catalog/privilege"
 	"datapunk/executor/distribution"
+	"datapunk/executor/tally"
+	"datapunk/kv"
 	"datapunk/server/monitor/tablestats"
 )
 
@@ -63,6 +65,45 @@ func (s *Session) recordWrites(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// findDropped lists the tables that the transaction drops, also with their database.
+func (s *Session) findDropped(context.Context) error {
+	w := s.env.CatalogChanges
+	if w == nil || !w.Dirty() {
+		return nil
+	}
+	_, changed := w.Since(0)
+	for _, id := range changed {
+		switch {
+		case w.Snapshot().Get(id.Class, id.OID) != nil:
+		case id.Class == desc.ClassRelation:
+			s.dropped = append(s.dropped, tally.ID{Database: s.env.Database.OID, Relation: id.OID})
+		case id.Class == desc.ClassDatabase:
+			c, err := s.engine.Catalog.Latest(id.OID)
+			if err != nil {
+				continue
+			}
+			for o := range c.All(desc.ClassRelation) {
+				s.dropped = append(s.dropped, tally.ID{Database: id.OID, Relation: o.ID().OID})
+			}
+		}
+	}
+	return nil
+}
+
+// forgetWrites removes what recordWrites has noted of those tables. It follows the commit, since cells are not rolled back.
+func (s *Session) forgetWrites() {
+	if s.dropped == nil || s.engine.Follows() || s.engine.dryRun != nil {
+		return
+	}
+	own := s.engine.DB.NewSession()
+	defer own.Close()
+	txn := own.Begin(kv.TxnOptions{})
+	defer txn.Rollback()
+	for _, id := range s.dropped {
+		_ = lastwrite.Forget(s.engine.Context, txn, id.Database, id.Relation) // the drop has been committed
+	}
 }
 
 // RetainStorages discards the row counts and row numbers of all storages that are not in live.

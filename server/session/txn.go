@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/asof"
+	"datapunk/executor/tally"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
@@ -30,6 +31,7 @@ type txnState struct {
 	exports        bool // it has exported a snapshot
 	savepoints     []savepoint
 	counts         []tablestats.Delta
+	dropped        []tally.ID          // set just before the commit
 	abortedPortals map[string]bool     // portals that were open when the block failed
 	held           []string            // WITH HOLD cursors materialized for the commit
 	ticket         *loadcontrol.Ticket // nil without load control
