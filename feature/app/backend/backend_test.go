@@ -13,6 +13,7 @@ import (
 	_ "datapunk/feature/app/backend"
 	_ "datapunk/feature/app/pg_net"
 	_ "datapunk/feature/app/rest"
+	_ "datapunk/feature/connect/load"
 	"datapunk/internal/testsize"
 	"datapunk/server/nodetest"
 )
@@ -62,6 +63,12 @@ func TestPrepare(t *testing.T) {
 	n.Want(warnings)
 	owner.Run("SECURITY LABEL FOR datapunk_api ON TABLE t IS NULL; ALTER TABLE t ENABLE ROW LEVEL SECURITY")
 	n.Want(warnings)
+	// A partial dump of release 0.5 has such grants.
+	owner.Run("SELECT datapunk.create_topic('clicks'); CREATE TABLE loaded (id int)")
+	owner.Copy("COPY loaded FROM STDIN (FORMAT csv, error_table rejected)", "x\n")
+	owner.Run("GRANT ALL ON clicks, rejected TO anon")
+	n.Want("SELECT substring(detail FROM 'public.(\\w+)') FROM ("+warnings+") w ORDER BY 1", "clicks", "rejected")
+	owner.Run("DROP TABLE clicks, rejected, loaded")
 	want("/rest/v1/t?apikey="+anon, "200 []")
 	want("/rest/v1/t?select=id&apikey="+service, `200 [{"id":"b"},`)
 

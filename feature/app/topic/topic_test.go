@@ -149,6 +149,12 @@ func TestJoinLosesNoMessage(t *testing.T) {
 			n.Run("ROLLBACK")
 		}
 	}
+	for _, sql := range []string{"SELECT key FROM @ WHERE key = 'a'", "SELECT DISTINCT ON (partition) key FROM @ ORDER BY partition, key",
+		"SELECT key FROM @ GROUP BY 1 HAVING max(msg_offset) = 1"} {
+		n.Run("SELECT datapunk.topic_seek('t', 'g', since => '2000-01-01')")
+		n.Want(batch.Replace(sql), "a")
+		n.Want(batch.Replace("SELECT count(*) FROM @"), "0")
+	}
 }
 
 func TestRetentionKeepsMonths(t *testing.T) {
