@@ -108,6 +108,10 @@ type Extension struct {
 	DDL DDLHook
 	// CheckInBranch may refuse a query in a branch, whose catalog c has granted what it needs.
 	CheckInBranch func(s Session, c catalog.Snapshot, needs []*logical.Need) error
+	// CheckInPast is CheckInBranch for a query that reads a past moment of any database.
+	CheckInPast func(s Session, c catalog.Snapshot, needs []*logical.Need) error
+	// BeforeRestore may change a database of a temporary node, from which s is about to restore a table, or for 0 that database.
+	BeforeRestore func(s, restored Session, table types.OID) error
 	// Utility takes over utility statements in all databases.
 	Utility *UtilityHook
 	// LabelProviders validate SECURITY LABEL in all databases.

@@ -97,7 +97,7 @@ type pastReader struct{ *Session }
 
 func (r pastReader) Catalog() (catalog.Snapshot, error) { return r.snapshot() }
 
-// openReader opens a superuser session that only reads a database. It does not count towards the connection limits, and ignores
+// openReader opens a superuser session for a restore. It does not count towards the connection limits, and ignores
 // the settings of roles and databases.
 func (e *Engine) openReader(database types.OID, at kv.Timestamp, searchPath string) (admin.Reader, error) {
 	shared, err := e.Catalog.Latest(0)

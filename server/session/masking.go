@@ -29,27 +29,35 @@ func (s *Session) MaskPolicy(snapshot catalog.Snapshot) mask.Policy {
 	return p
 }
 
-// checkPrivileges checks what a query needs. In a branch, restrictions of the main database count too.
+// checkPrivileges checks what a query needs. In a branch, restrictions of the main database count too, and in the past those
+// of the present.
 func (s *Session) checkPrivileges(snapshot catalog.Snapshot, needs []*logical.Need) error {
 	if err := s.inspect().CheckPrivileges(snapshot, needs); err != nil {
 		return err
 	}
-	return s.checkInBranch(snapshot, needs)
+	return s.checkOlderCopy(snapshot, needs)
 }
 
-// mainDenies reports whether the session is in a branch whose main database denies the current role a column, or for 0 any.
+// mainDenies reports whether the session reads a branch or the past, and the present main database denies the current role a
+// column, or for 0 any.
 func (s *Session) mainDenies(snapshot catalog.Snapshot, relation types.OID, column int16) bool {
-	return s.env.InBranch() && s.checkInBranch(snapshot, []*logical.Need{{Relation: relation, As: s.env.User.OID, Privilege: desc.Select,
+	return (s.env.InBranch() || s.past.At != 0) && s.checkOlderCopy(snapshot, []*logical.Need{{Relation: relation, As: s.env.User.OID, Privilege: desc.Select,
 		Columns: []logical.ColumnNeed{{Column: column, Privilege: desc.Select}}}}) != nil
 }
 
-func (s *Session) checkInBranch(snapshot catalog.Snapshot, needs []*logical.Need) error {
-	if s.env.Database.Root == 0 {
+// checkOlderCopy lets extensions refuse a query in a branch or in the past.
+func (s *Session) checkOlderCopy(snapshot catalog.Snapshot, needs []*logical.Need) error {
+	if !s.env.InBranch() && s.past.At == 0 {
 		return nil
 	}
 	for _, e := range ext.All() {
-		if e.CheckInBranch != nil {
+		if e.CheckInBranch != nil && s.env.InBranch() {
 			if err := e.CheckInBranch(extSession{s}, snapshot, needs); err != nil {
+				return err
+			}
+		}
+		if e.CheckInPast != nil && s.past.At != 0 {
+			if err := e.CheckInPast(extSession{s}, snapshot, needs); err != nil {
 				return err
 			}
 		}

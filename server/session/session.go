@@ -257,7 +257,7 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 		Locks: &a.locks, Activity: &a.activity, State: state{s}, Functions: e.Functions, Runner: runner{s}, Random: random{s},
 		Routines: &a.routines, Large: &s.largeObjects, Files: &a.files, Search: &a.search, Storage: &a.storage,
 		Replication: &s.replication, Aside: e.Aside, ASCIICase: db.ASCIICase, DefaultCollation: db.Collation, Ctype: db.CtypeKinds()}
-	if e.Host != nil {
+	if e.Host != nil || s.kind == login.RestoreWorker { // which may write, for ext.Extension.BeforeRestore
 		s.env.Eval.Session = &extensions{extSession: extSession{s}}
 	}
 	s.format.Notice, s.format.Decode, s.format.Interrupt = s.notices.Add, fromEncoding, s.env.Eval.Interrupt

@@ -141,3 +141,31 @@ func TestErasureReachesRecordsInRevisions(t *testing.T) {
 	a.Want(mentions("auth.audit_log_entries"), "0|t")
 	a.Want(mentions("datapunk.auth_mail"), "0|t")
 }
+
+func TestErasureReachesBranchWithoutTheUser(t *testing.T) {
+	testsize.Slow(t)
+	t.Parallel()
+	n, a := start(t)
+	other, _ := a.user()
+	a.want("200", "POST /recover", "", object{"email": other})
+	early := a.branch(n, "early", "main")
+	email, session := a.user()
+	a.want("200", "POST /recover", "", object{"email": email})
+	b, unlogged := a.branch(n, "b", "main"), a.branch(n, "unlogged", "main")
+	id := session.claim("sub")
+	b.want("200", "DELETE /admin/users/"+id, a.service, nil)
+	unlogged.Run("DELETE FROM auth.users WHERE id = '" + id + "'; DELETE FROM auth.audit_log_entries")
+	a.Run("SELECT datapunk.erase_subject('auth.users', '" + id + "'::uuid)")
+
+	mentions := "SELECT count(*) FILTER (WHERE strpos(r::text, '" + email + "') > 0), bool_or(strpos(r::text, '" + other + "') > 0) FROM "
+	b.Fails("TABLE auth.audit_log_entries", "repeat_erasures")
+	for _, in := range []*app{b, unlogged} {
+		in.Fails("TABLE datapunk.auth_mail", "repeat_erasures")
+		in.Want("SELECT datapunk.repeat_erasures()", "1")
+	}
+	for _, in := range []*app{b, unlogged, early} {
+		in.Want(mentions+"datapunk.auth_mail r", "0|t")
+		in.Want("SELECT datapunk.repeat_erasures()", "0")
+	}
+	b.Want(mentions+"auth.audit_log_entries r", "0|t")
+}

@@ -31,7 +31,7 @@ const (
 
 func init() {
 	ext.Register(ext.Extension{Name: extension, Views: append(views, commitViews...), BuiltinFunctions: functions, TableFunctions: findTableFunction,
-		DDL: afterDDL, CheckInBranch: checkInBranch, Metrics: metrics,
+		DDL: afterDDL, CheckInBranch: checkInBranch, CheckInPast: checkInPast, BeforeRestore: eraseRestored, Metrics: metrics,
 		Settings: []ext.Setting{{Name: maxCommits, Kind: "integer", Default: "0", Min: 0, Max: commitLimit, Context: "sighup",
 			About: "Sets how many commits a database and its branches keep.", More: "0 keeps all. Heads, tags and merge bases are kept in any case."},
 			{Name: mergeUnverified, Kind: "bool", Default: "off", Context: "user", About: "Merges rows of tables whose columns an earlier release may have converted."}}})

@@ -90,6 +90,25 @@ func (f *finder) find(rel *desc.Relation, columns []string, key row) (t *tableSt
 	return t, f.byUnique[name][fingerprint(key, all)], nil
 }
 
+// each calls fn with the rows of a table and its partitions, for as long as that returns true.
+func (f *finder) each(rel *desc.Relation, fn func(*tableState, row) bool) error {
+	for _, part := range rel.InheritanceTree(f.st.catalog) {
+		if !part.HasStorage() || part != rel && part.Bound == nil {
+			continue
+		}
+		t, err := f.r.openTable(f.st, part)
+		if err != nil {
+			return err
+		}
+		for c, err := range f.r.newPair(t, nil).all() {
+			if err != nil || !fn(t, c.old) {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // owningKeys returns the foreign keys by which a table's rows belong to the rows that they refer to.
 func owningKeys(c catalog.Snapshot, rel *desc.Relation, borrowed []BorrowedKey) []desc.ForeignKey {
 	keys := slices.DeleteFunc(slices.Clone(rel.ForeignKeys), func(k desc.ForeignKey) bool { return k.Guard || k.OnDelete == 'n' || k.OnDelete == 'd' })
@@ -134,7 +153,8 @@ type erasedRows struct {
 	*finder
 	groups map[*desc.Relation]*subjectGroup
 	// keys has those of all receipts in lower case, by table.
-	keys map[string]map[string]bool
+	keys       map[string]map[string]bool
+	unfollowed map[types.OID]lostKey
 }
 
 // subjectGroup is the erased subjects of one table.
@@ -146,9 +166,13 @@ type subjectGroup struct {
 }
 
 func (r *repository) erasedIn(st state) (*erasedRows, error) {
-	subjects, err := r.unerased(st)
-	borrowed := r.borrowedKeys(st, subjects...)
-	e := &erasedRows{r.newFinder(st), map[*desc.Relation]*subjectGroup{}, map[string]map[string]bool{}}
+	subjects, _, err := r.unrepeated(st)
+	if err == nil {
+		subjects, err = r.withoutMerged(st, subjects)
+	}
+	missing := missingKeysOf(st.catalog, subjects...)
+	borrowed := missing.borrowed
+	e := &erasedRows{r.newFinder(st), map[*desc.Relation]*subjectGroup{}, map[string]map[string]bool{}, missing.unfollowed(st.catalog)}
 	for _, s := range subjects {
 		if e.groups[s.relation] == nil {
 			e.groups[s.relation] = &subjectGroup{s.relation, map[string]bool{}, leadingTo(st.catalog, s.relation, borrowed), borrowed}
@@ -173,6 +197,9 @@ func (e *erasedRows) has(t *tableState, r row) (bool, error) {
 				return found, err
 			}
 		}
+	}
+	if k, found := e.unfollowed[partitionRoot(e.st.catalog, t.Desc).OID]; found {
+		return false, pgerr.Unsupported("reading these rows of table \"%s\" after an erasure", t.Desc.Name).WithDetail("%s", k.detail())
 	}
 	return false, nil
 }

@@ -20,14 +20,16 @@ import (
 )
 
 // An erasure cannot change commits and other branches. Its receipt makes diffs leave the subject's rows out (erased_rows.go), makes
-// resets and merges erase them again, and closes their tables in a branch that still has them.
+// resets and merges erase them again, and closes their tables in a branch that still has them, and in the past (erasure_past.go).
 
 // Erasure is set by the feature that erases subjects, which imports this package.
 var Erasure struct {
-	// Repeat erases a subject in the session's database, if that has it.
+	// Repeat erases a subject in the session's database, or what that has left of it.
 	Repeat func(s ext.Session, table types.OID, key, shared string, borrowed []BorrowedKey) error
 	// Implied returns the references of a table that no constraint declares.
 	Implied func(catalog.Snapshot, *desc.Relation) []desc.ForeignKey
+	// Completes reports whether a trigger is part of an erasure, and so fires in a restore too.
+	Completes func(catalog.Snapshot, *desc.TriggerDef) bool
 	// Records returns nil for all but the tables whose rows are erased with subjects to which they have no key.
 	Records func(catalog.Snapshot, *desc.Relation) *Records
 }
@@ -39,6 +41,9 @@ type Records struct {
 	// Key returns the subject's key, given the text of Column. It is nil if a row alone does not tell.
 	Column string
 	Key    func(text string) string
+	// Without Key, Column has an address, which is a subject's if that has it in one of the columns Addresses. Created has the row's time.
+	Addresses []string
+	Created   string
 }
 
 func recordsOf(c catalog.Snapshot, rel *desc.Relation) *Records {
@@ -58,13 +63,14 @@ type receipt struct {
 	layouts []*layout        // also of the subject's earlier receipts
 }
 
-// subject is an erased subject that a state still has.
+// subject is an erased subject of which a state still has rows.
 type subject struct {
 	subjectName
 	receipt
 	relation *desc.Relation
 	identity string // the fingerprint of its primary key
 	inserted bool   // by a branch, so it may be another subject with the same key
+	absent   bool   // the state lacks its own row
 }
 
 func receiptsTable(c catalog.Snapshot) *desc.Relation {
@@ -109,59 +115,79 @@ func (r *repository) addReceipts(all map[subjectName]receipt, st state) error {
 	})
 }
 
-// erasures returns the receipts of main and of the current branch.
+// erasures returns the present receipts of main and of the current branch, also if the session reads the past.
 func (r *repository) erasures() (map[subjectName]receipt, error) {
 	if r.receipts != nil {
 		return r.receipts, nil
 	}
-	view, err := r.txn.Newest(r.ctx)
+	view, done, err := presentView(r.s)
 	if err != nil {
 		return nil, err
 	}
-	defer view.Close()
+	defer done()
 	all := map[subjectName]receipt{}
-	if r.current != r.root {
-		main, err := r.s.CatalogOf(r.root.OID)
-		if err == nil {
-			err = r.addReceipts(all, state{catalog: main, view: view})
+	for _, d := range slices.Compact([]*desc.Database{r.root, r.current}) {
+		c := r.catalog
+		if c.Get(desc.ClassDatabase, d.OID) == nil { // it is being restored after its drop
+			continue
+		} else if c.Database() != d.OID || readsPast(r.s) {
+			if c, err = r.s.CatalogOf(d.OID); err != nil {
+				return nil, err
+			}
 		}
-		if err != nil {
+		if err := r.addReceipts(all, state{catalog: c, view: view}); err != nil {
 			return nil, err
 		}
 	}
 	r.receipts = all
-	return all, r.addReceipts(all, state{catalog: r.catalog, view: view})
+	return all, nil
 }
 
-// unerased returns the erased subjects that a state has. One whose key was used again after the erasure is another subject.
-func (r *repository) unerased(st state) (list []subject, _ error) {
+// unerased returns the erased subjects of which a state has rows. One whose key was used again after the erasure is another subject.
+func (r *repository) unerased(st state) ([]subject, error) {
+	present, absent, err := r.unrepeated(st)
+	if err == nil {
+		present, err = r.withoutMerged(st, present)
+	}
+	if err == nil {
+		absent, err = r.newFinder(st).withRemains(absent)
+	}
+	return append(present, absent...), err
+}
+
+// unrepeated returns the subjects whose receipts a state lacks, in the order of their erasures: those whose rows it has, and the others.
+func (r *repository) unrepeated(st state) (present, absent []subject, _ error) {
 	receipts, err := r.erasures()
 	if len(receipts) == 0 || st.catalog == nil || err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	own, rows := map[subjectName]receipt{}, r.newFinder(st)
 	if err := r.addReceipts(own, st); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	for name, receipt := range receipts {
 		if repeated, found := own[name]; found && repeated.at >= receipt.at {
 			continue
 		}
 		if s, err := rows.subject(name, receipt); err != nil {
-			return nil, err
+			return nil, nil, err
 		} else if s != nil {
-			list = append(list, *s)
+			present = append(present, *s)
+		} else if rel, _ := rows.table(name, receipt); primaryColumns(rel) != nil {
+			absent = append(absent, subject{subjectName: name, receipt: receipt, relation: rel, absent: true})
 		}
 	}
-	if list == nil {
-		return nil, nil
+	for _, list := range [][]subject{present, absent} {
+		slices.SortFunc(list, func(a, b subject) int { return cmp.Compare(a.at, b.at) })
 	}
-	slices.SortFunc(list, func(a, b subject) int { return cmp.Compare(a.at, b.at) })
-	return r.withoutMerged(st, list)
+	return present, absent, nil
 }
 
 // withoutMerged leaves out the subjects whose keys have come back by a merge of main, which brings no receipts.
 func (r *repository) withoutMerged(st state, list []subject) ([]subject, error) {
+	if list == nil {
+		return nil, nil
+	}
 	common := r.mergeBase(r.tipsOf(st.revision), r.branch(r.root.OID).tips())
 	if common == nil || common == st.commit || common.Pin == 0 {
 		return list, nil
@@ -195,8 +221,8 @@ func checkInherited(subjects []subject) error {
 	return nil
 }
 
-// subject finds the row of a receipt, or returns nil.
-func (f *finder) subject(name subjectName, receipt receipt) (*subject, error) {
+// table finds the table of a receipt, or returns nil.
+func (f *finder) table(name subjectName, receipt receipt) (*desc.Relation, error) {
 	c := f.st.catalog
 	rel, known := f.named[name.table]
 	if !known {
@@ -211,22 +237,32 @@ func (f *finder) subject(name subjectName, receipt receipt) (*subject, error) {
 	for _, l := range slices.Backward(receipt.layouts) { // the table had another name at the erasure
 		rel = cmp.Or(rel, counterpart(receipt.in.Relation(l.Table), receipt.in, c), c.Relation(l.Table))
 	}
+	return rel, nil
+}
+
+// cells returns the key's values for the columns of a primary key.
+func (name subjectName) cells(columns []string) (key row) {
+	if len(columns) == 1 {
+		return row{{name.key, true}}
+	}
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal([]byte(name.key), &fields) // the table may have had another key, and no row matches then
+	for _, column := range columns {
+		text := string(fields[column])
+		_ = json.Unmarshal(fields[column], &text) // only a string changes
+		key = append(key, cell{text, true})
+	}
+	return key
+}
+
+// subject finds the row of a receipt, or returns nil.
+func (f *finder) subject(name subjectName, receipt receipt) (*subject, error) {
+	rel, err := f.table(name, receipt)
 	columns := primaryColumns(rel)
 	if columns == nil {
-		return nil, nil
+		return nil, err
 	}
-	key := row{{name.key, true}}
-	if len(columns) > 1 {
-		var fields map[string]json.RawMessage
-		_ = json.Unmarshal([]byte(name.key), &fields) // the table may have had another key, and no row matches then
-		key = nil
-		for _, column := range columns {
-			text := string(fields[column])
-			_ = json.Unmarshal(fields[column], &text) // only a string changes
-			key = append(key, cell{text, true})
-		}
-	}
-	t, found, err := f.find(rel, columns, key)
+	t, found, err := f.find(rel, columns, name.cells(columns))
 	if found == nil {
 		return nil, err
 	}
@@ -235,19 +271,60 @@ func (f *finder) subject(name subjectName, receipt receipt) (*subject, error) {
 
 // eraseAgain erases the subjects of a state in the current branch.
 func (r *repository) eraseAgain(st state, subjects []subject) error {
+	if len(subjects) == 0 {
+		return nil
+	}
+	now, err := r.s.Catalog()
+	if err != nil {
+		return err
+	}
+	var here []subject
 	for _, s := range subjects {
-		now := r.x.Writer.Snapshot()
-		if rel := counterpart(s.relation, st.catalog, now); rel != nil {
-			var borrowed []BorrowedKey
-			for _, k := range r.borrowedKeys(st, s) {
-				borrowed = borrow(borrowed, counterpart(st.catalog.Relation(k.Table), st.catalog, now),
-					counterpart(st.catalog.Relation(k.Target), st.catalog, now), k.Columns, k.Keys)
-			}
-			if err := Erasure.Repeat(r.s, rel.OID, s.key, s.shared, borrowed); err != nil {
-				e := pgerr.Of(err)
-				e.Where = cmp.Or(e.Where, "repeating an erasure in table "+s.table)
-				return e
-			}
+		if s.relation = counterpart(s.relation, st.catalog, now); s.relation != nil {
+			here = append(here, s)
+		}
+	}
+	if err := r.checkFollowed(now, here); err != nil {
+		return err
+	}
+	for _, s := range here {
+		if err := Erasure.Repeat(r.s, s.relation.OID, s.key, s.shared, missingKeysOf(now, s).borrowed); err != nil {
+			e := pgerr.Of(err)
+			e.Where = cmp.Or(e.Where, "repeating an erasure in table "+s.table)
+			return e
+		}
+	}
+	return nil
+}
+
+// withOwnRow returns the subjects that are not absent.
+func withOwnRow(subjects []subject) []subject {
+	return slices.DeleteFunc(slices.Clone(subjects), func(s subject) bool { return s.absent })
+}
+
+// checkFollowed fails if the current branch has rows that refer to others by a lost key.
+func (r *repository) checkFollowed(c catalog.Snapshot, subjects []subject) error {
+	lost := missingKeysOf(c, withOwnRow(subjects)...).lost
+	if lost == nil {
+		return nil
+	}
+	view, err := r.txn.Newest(r.ctx)
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	rows := r.newFinder(state{revision: r.working(), catalog: c, view: view})
+	for _, k := range lost {
+		refers, names := false, namesOf(k.table, k.columns)
+		err := rows.each(k.table, func(t *tableState, r row) bool {
+			refers = !slices.ContainsFunc(positionsOf(t.Desc, names), func(position int) bool { return !r.at(position).valid })
+			return !refers
+		})
+		if err != nil {
+			return err
+		} else if refers {
+			return errState("cannot find the rows of an erased subject in table \"%s\"", k.table.Name).WithDetail("%s", k.detail()).
+				WithHint("In a branch that has these rows, add that foreign key, which may be NOT VALID, or set the column to null.")
 		}
 	}
 	return nil
@@ -325,10 +402,24 @@ type closedTables struct {
 	oids    map[types.OID]bool
 }
 
+// versionOf returns an upper bound of the last commit that has changed a table.
+func versionOf(view kv.View, rel *desc.Relation) kv.Timestamp {
+	if versions, ok := kv.As[kv.VersionedView](view); ok {
+		version, _ := versions.StorageVersion(kv.StorageID(rel.Storage))
+		return version
+	}
+	return ^kv.Timestamp(0)
+}
+
+// firstRead returns the index of the first need that reads one of some relations, or -1.
+func firstRead(needs []*logical.Need, oids map[types.OID]bool) int {
+	return slices.IndexFunc(needs, func(n *logical.Need) bool { return n.Privilege&desc.Select != 0 && oids[n.Relation] })
+}
+
 // checkErased refuses to read such a relation. c is the catalog of the session's branch.
 func checkErased(s ext.Session, c, main catalog.Snapshot, needs []*logical.Need) error {
 	receipts := receiptsTable(main)
-	if receipts == nil || erasingIn(s).active {
+	if receipts == nil || erasingIn(s).active || readsPast(s) {
 		return nil
 	}
 	view, err := s.Store().Newest(s.Context())
@@ -336,16 +427,10 @@ func checkErased(s ext.Session, c, main catalog.Snapshot, needs []*logical.Need)
 		return err
 	}
 	defer view.Close()
-	now := &closedTables{storage: receipts.Storage, version: ^kv.Timestamp(0)}
-	if versions, ok := kv.As[kv.VersionedView](view); ok {
-		now.version, _ = versions.StorageVersion(kv.StorageID(receipts.Storage))
-	}
-	closed := func(t *closedTables) int {
-		return slices.IndexFunc(needs, func(n *logical.Need) bool { return n.Privilege&desc.Select != 0 && t.oids[n.Relation] })
-	}
+	now := &closedTables{storage: receipts.Storage, version: versionOf(view, receipts)}
 	type key struct{}
 	last := c.Memo(key{}, func() any { return new(atomic.Pointer[closedTables]) }).(*atomic.Pointer[closedTables])
-	if known := last.Load(); known != nil && known.storage == now.storage && known.version == now.version && closed(known) < 0 {
+	if known := last.Load(); known != nil && known.storage == now.storage && known.version == now.version && firstRead(needs, known.oids) < 0 {
 		return nil
 	}
 	r, err := openRepository(s)
@@ -358,24 +443,27 @@ func checkErased(s ext.Session, c, main catalog.Snapshot, needs []*logical.Need)
 	if err != nil {
 		return err
 	}
-	now.oids = tablesOfSubjects(c, subjects, r.borrowedKeys(st, subjects...))
+	now.oids = tablesOfSubjects(c, subjects)
 	if now.version <= view.Snapshot() && !engine.SessionOf(s).Uncommitted() {
 		last.Store(now)
 	}
-	if i := closed(now); i >= 0 {
+	if i := firstRead(needs, now.oids); i >= 0 {
 		return errState("table \"%s\" may have rows of a subject that was erased in the branch %s", c.Relation(needs[i].Relation).Name, catalog.MainBranch).
 			WithHint("As the owner of the database, run SELECT datapunk.repeat_erasures() in this branch.")
 	}
 	return nil
 }
 
-// tablesOfSubjects returns the tables that lead to some subjects or have their records, with their partitions and what is derived from them.
-func tablesOfSubjects(c catalog.Snapshot, subjects []subject, borrowed []BorrowedKey) map[types.OID]bool {
-	all, roots := map[types.OID]bool{}, map[types.OID]bool{}
+// tablesOfSubjects returns the tables that may lead to some subjects or have their records, with their partitions and what is derived from them.
+func tablesOfSubjects(c catalog.Snapshot, subjects []subject) map[types.OID]bool {
+	all, roots, borrowed := map[types.OID]bool{}, map[types.OID]bool{}, missingKeysOf(c, subjects...).borrowed
 	for _, s := range subjects {
 		if !roots[s.relation.OID] {
 			maps.Copy(roots, leadingTo(c, s.relation, borrowed))
 		}
+	}
+	for oid := range missingKeysOf(c, withOwnRow(subjects)...).unfollowed(c) {
+		roots[oid] = true
 	}
 	for o := range c.All(desc.ClassRelation) {
 		if records := recordsOf(c, o.(*desc.Relation)); records != nil && slices.ContainsFunc(subjects, func(s subject) bool { return s.table == records.Subjects }) {

@@ -1,6 +1,7 @@
 package compliance_test
 
 import (
+	"strings"
 	"testing"
 
 	"datapunk/internal/testsize"
@@ -91,4 +92,120 @@ func TestRestoredReceiptIgnoresItsOIDs(t *testing.T) {
 	n.Want("SELECT count(*) FROM dolt_history_client", "0")
 	n.Run(`UPDATE datapunk_compliance.receipts SET layout = layout::jsonb || '{"origin": "1/5"}'`) // as from another cluster
 	n.Want("SELECT count(*) FROM dolt_history_client", "1")
+}
+
+func TestErasureFollowsChangedColumns(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t)
+	n.Run(`CREATE TABLE person (id text PRIMARY KEY, name text); INSERT INTO person VALUES ('1', 'erased'), ('2', 'kept');
+		CREATE TABLE other (id text PRIMARY KEY); INSERT INTO other VALUES ('1'), ('2'); CREATE DOMAIN code AS int`)
+	tables := []string{"renamed", "numbered", "twice", "inexact", "converted", "retargeted"}
+	var all []string
+	for _, table := range tables {
+		n.Run("CREATE TABLE " + table + " AS SELECT id person, name FROM person")
+		all = append(all, "SELECT name FROM "+table)
+	}
+	n.Run("ALTER TABLE twice ADD FOREIGN KEY (person) REFERENCES other; ALTER TABLE retargeted ADD CONSTRAINT old FOREIGN KEY (person) REFERENCES other")
+	n.Run("SELECT dolt_branch('b')")
+	n.Run("SELECT dolt_branch('deleted')")
+	b, deleted := nodetest.Connect(t, n.URL("postgres", "postgres%2Fb")), nodetest.Connect(t, n.URL("postgres", "postgres%2Fdeleted"))
+	b.Run(`ALTER TABLE renamed RENAME person TO author; ALTER TABLE renamed ADD person text DEFAULT '1'; ALTER TABLE numbered ALTER person TYPE code USING person::code;
+		ALTER TABLE inexact ALTER person TYPE float8 USING person::float8; ALTER TABLE converted ALTER person TYPE text USING (3 - person::int)::text`)
+	deleted.Run("DELETE FROM person WHERE id = '1'")
+	n.Run("ALTER TABLE retargeted DROP CONSTRAINT old")
+	for _, table := range tables {
+		n.Run("ALTER TABLE " + table + " ADD FOREIGN KEY (person) REFERENCES person")
+	}
+	n.Run("SELECT datapunk.erase_subject('person', '1'::text)")
+
+	for _, table := range tables {
+		b.Fails("TABLE "+table, "repeat_erasures")
+	}
+	n.Want("SELECT count(*) FROM dolt_diff('main', 'b', 'renamed') d WHERE d::text ~ 'erased'", "0")
+	n.Fails("SELECT * FROM dolt_diff('main', 'b', 'retargeted')", "0A000")
+	for _, step := range [][2]string{{"inexact", "ALTER TABLE inexact ALTER person TYPE int"},
+		{"converted", "ALTER TABLE converted ALTER person TYPE text USING (3 - person::int)::text, ADD FOREIGN KEY (person) REFERENCES person NOT VALID"},
+		{"retargeted", "ALTER TABLE retargeted DROP CONSTRAINT old"}} {
+		b.Fails("SELECT datapunk.repeat_erasures()", `erased subject in table "`+step[0])
+		b.Run(step[1])
+	}
+	b.Want("SELECT datapunk.repeat_erasures()", "1")
+	b.Want("SELECT name, count(*) FROM ("+strings.Join(all, " UNION ALL ")+") t GROUP BY 1", "kept|6")
+
+	deleted.Fails("TABLE renamed", "repeat_erasures")
+	deleted.Want("SELECT datapunk.repeat_erasures()", "1")
+	deleted.Want("SELECT name FROM renamed", "kept")
+	deleted.Want("SELECT datapunk.repeat_erasures()", "0")
+}
+
+const people = `CREATE TABLE person (id int PRIMARY KEY, name text); INSERT INTO person VALUES (1, 'erased'), (2, 'kept');
+	CREATE TABLE note (person int REFERENCES person, name text); INSERT INTO note TABLE person;
+	CREATE TABLE dropped (person int REFERENCES person, name text); INSERT INTO dropped TABLE person; CREATE TABLE plain AS SELECT 1`
+
+const now = "SELECT clock_timestamp() FROM pg_sleep(0.003)"
+
+func TestErasureClosesThePast(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t, "datapunk.history=1h")
+	n.Run(people + "; CREATE MATERIALIZED VIEW m AS TABLE note; ANALYZE person")
+	n.Run("SELECT dolt_commit('-m', 'before')")
+	n.Run("SELECT dolt_branch('b')")
+	before := n.Run(now)
+	past, b := nodetest.Connect(t, n.URL("postgres", "postgres")), nodetest.Connect(t, n.URL("postgres", "postgres%2Fb"))
+	const statistics = "SELECT count(*) FROM pg_stats WHERE tablename = 'person'"
+	past.Run("SET datapunk.as_of = '" + before + "'")
+	past.Want("SELECT count(*) FROM note", "2")
+	past.Want(statistics, "2")
+	n.Run("DROP TABLE dropped")
+	n.Run("SELECT datapunk.erase_subject('person', 1)")
+	b.Run("SELECT datapunk.repeat_erasures()")
+	after := n.Run(now)
+
+	const refusal = "erased since that moment"
+	b.Run("SET datapunk.as_of = '" + before + "'")
+	for _, c := range []*nodetest.Conn{past, b} {
+		for _, sql := range []string{"SELECT count(*) FROM note", "TABLE person", "TABLE dropped", "TABLE m", "COPY note TO STDOUT"} {
+			c.Fails(sql, refusal)
+		}
+		c.Want("TABLE plain", "1")
+		c.Want(statistics, "0")
+		c.Want("SELECT DISTINCT name FROM dolt_history_note", "kept")
+		c.Run("SET datapunk.as_of = '" + after + "'")
+		c.Want("SELECT name FROM note", "kept")
+	}
+	n.Fails("CALL datapunk.undrop('dropped', new_name => 'back')", refusal)
+	n.Fails("CALL datapunk.restore_table('note', '"+before+"', 'back')", refusal)
+	n.Run("CALL datapunk.restore_table('plain', '" + before + "', 'back')")
+
+	n.Run("SELECT dolt_branch('past', 'main@{" + before + "}')")
+	branch := nodetest.Connect(t, n.URL("postgres", "postgres%2Fpast"))
+	branch.Fails("TABLE dropped", "repeat_erasures")
+	branch.Run("SELECT datapunk.repeat_erasures()")
+	branch.Want("SELECT name FROM dropped", "kept")
+
+	n.Run("SELECT datapunk.erase_subject('person', 2)")
+	past.Fails("SELECT name FROM note", refusal)
+}
+
+func TestRestoreRepeatsErasures(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t, "datapunk.archive="+t.TempDir())
+	n.Await("SELECT last_backup IS NOT NULL FROM datapunk.archive_status", "t")
+	n.Run(people + `; CREATE TABLE mention (person int REFERENCES person ON DELETE SET NULL); INSERT INTO mention VALUES (1);
+		CREATE MATERIALIZED VIEW names WITH (datapunk.incremental) AS SELECT name, count(*) FROM person GROUP BY 1;
+		CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN RAISE 'fired'; END$$;
+		CREATE TRIGGER refuse AFTER DELETE ON dropped FOR EACH ROW EXECUTE FUNCTION refuse()`)
+	before := n.Run(now)
+	n.Run("DROP TABLE dropped")
+	n.Run("SELECT datapunk.erase_subject('person', 1)")
+	n.Run("CALL datapunk.undrop('dropped')")
+	n.Run("CALL datapunk.restore_table('person', '" + before + "', 'back')")
+	n.Want("SELECT name FROM dropped UNION ALL SELECT name FROM back", "kept", "kept")
+	n.Run("CALL datapunk.restore_database('postgres', '" + before + "', 'earlier')")
+	earlier := nodetest.Connect(t, n.URL("postgres", "earlier"))
+	earlier.Want("SELECT name FROM person UNION ALL SELECT name FROM note", "kept", "kept")
+	earlier.Want("TABLE mention", "NULL")
+	earlier.Want("TABLE names", "kept|1")
+	earlier.Fails("DELETE FROM dropped", "fired")
+	n.Fails("DELETE FROM dropped", "fired")
 }

@@ -24,6 +24,7 @@ var scripts embed.FS
 
 func init() {
 	branch.Erasure.Repeat, branch.Erasure.Implied, branch.Erasure.Records = repeatErasure, impliedKeys, signInRecords
+	branch.Erasure.Completes = freesFileContent
 	object.RegisterCarrier("datapunk_hold", holdsCarrier)
 	ext.Register(ext.Extension{Name: extension, Files: scripts, Migrations: []string{followMigration}, ScriptIsCurrent: true,
 		Kinds: objectKinds, Jobs: listJobs, DDL: afterDDL, Health: unenforcedHolds,
@@ -101,6 +102,9 @@ func toJSON(value any) string {
 	text, _ := json.Marshal(value)
 	return string(text)
 }
+
+// inRestore reports whether the session is on the temporary node of a restore, which has no jobs, slots or archive.
+func inRestore(s ext.Session) bool { return s.Host() == nil }
 
 func readCommitted(s ext.Session) bool {
 	return strings.HasPrefix(s.Setting("transaction_isolation"), "read ")

@@ -85,7 +85,7 @@ func (g *graph) rewriteLater(s ext.Session) error {
 		_, err = s.System(`UPDATE datapunk_iceberg.tables SET state = (state::jsonb || '{"erased": true}')::json
 			WHERE source::oid IN (SELECT value::oid FROM json_array_elements_text($1::json))`, toJSON(all))
 	}
-	if queued || published {
+	if (queued || published) && !inRestore(s) {
 		s.OnCommit(s.Host().Jobs().Reload)
 	}
 	return err

@@ -57,6 +57,17 @@ type link struct {
 	filter string
 }
 
+// textCast is the cast of an implied link that compares the texts of its values.
+const textCast = "pg_catalog.text"
+
+// column returns one of the link's columns in a row, as it compares with the key.
+func (l *link) column(alias string, i int) string {
+	if l.implied && l.casts[i] == textCast {
+		return alias + "." + ext.QuoteName(l.columns[i]) + "::" + textCast
+	}
+	return alias + "." + ext.QuoteName(l.columns[i])
+}
+
 func columnNames(r *desc.Relation, numbers []int16) []string {
 	return each(numbers, func(n int16) string { return r.Columns[n-1].Name })
 }
@@ -224,9 +235,9 @@ func (a *arguments) add(values []string) string {
 // matches returns the condition that a row refers to one of the keys in a parameter.
 func (g *graph) matches(l *link, alias, parameter string) string {
 	var fields, terms []string
-	for i, column := range l.columns {
+	for i := range l.columns {
 		fields = append(fields, fmt.Sprintf("pg_catalog.jsonb_array_element_text(value, %d)::%s AS c%[1]d", i, l.casts[i]))
-		terms = append(terms, fmt.Sprintf("k.c%d %s %s.%s", i, l.operators[i], alias, ext.QuoteName(column)))
+		terms = append(terms, fmt.Sprintf("k.c%d %s %s", i, l.operators[i], l.column(alias, i)))
 	}
 	return fmt.Sprintf("(%s AND EXISTS (SELECT FROM (SELECT %s FROM pg_catalog.jsonb_array_elements(%s::pg_catalog.jsonb) OFFSET 0) k WHERE %s))",
 		g.within(alias, l.declaredOn), strings.Join(fields, ", "), parameter, strings.Join(terms, " AND "))
@@ -256,12 +267,12 @@ func (g *graph) refersToOther(alias string, except *link, path ...*table) string
 			continue
 		}
 		terms := []string{g.refersToOther(parent, nil, append(path, l.parent)...), g.within(alias, l.declaredOn), g.within(parent, l.target)}
-		for i, column := range l.columns {
+		for i := range l.columns {
 			key := ext.QuoteName(l.keys[i])
 			if l.implied {
 				key += "::" + l.casts[i]
 			}
-			terms = append(terms, fmt.Sprintf("%s.%s %s %s.%s", parent, key, l.operators[i], alias, ext.QuoteName(column)))
+			terms = append(terms, fmt.Sprintf("%s.%s %s %s", parent, key, l.operators[i], l.column(alias, i)))
 		}
 		if terms[0] != "" {
 			ways = append(ways, "EXISTS (SELECT FROM "+l.parent.scan+" "+parent+" WHERE "+strings.Join(terms, " AND ")+")")

@@ -37,7 +37,7 @@ func (g *graph) addImplied(t *table) {
 		if r == nil || r.Number(ref.column) == 0 || slices.ContainsFunc(t.children, declared) {
 			continue
 		}
-		cast := "pg_catalog.text"
+		cast := textCast
 		if _, column := r.Column(ref.column); column.Type == types.OIDUUID {
 			cast = "pg_catalog.uuid"
 		}
@@ -60,10 +60,13 @@ func (g *graph) addBorrowed(t *table) error {
 		for i, name := range k.Columns {
 			_, column := r.Column(name)
 			_, key := target.Column(k.Keys[i])
-			if column.Type == types.OIDText || column.Type == types.OIDVarchar {
-				key = column
+			cast := g.catalog.Type(key.Type).BaseType().OID
+			for _, oid := range []types.OID{cast, g.catalog.Type(column.Type).BaseType().OID} {
+				if oid == types.OIDText || oid == types.OIDVarchar {
+					cast = types.OIDText
+				}
 			}
-			rows, err := g.s.System("SELECT format('%s.%I', typnamespace::regnamespace, typname) FROM pg_type WHERE oid = $1::oid", key.Type)
+			rows, err := g.s.System("SELECT format('%s.%I', typnamespace::regnamespace, typname) FROM pg_type WHERE oid = $1::oid", cast)
 			if err != nil {
 				return err
 			}
@@ -84,7 +87,7 @@ func impliedKeys(c catalog.Snapshot, r *desc.Relation) (keys []desc.ForeignKey) 
 		if auth == nil || c.Find(desc.Lookup{Class: desc.ClassExtension, Name: ref.extension}) == nil {
 			continue
 		}
-		if users := c.RelationNamed(auth.ID().OID, "users"); users != nil && users.Number("id") != 0 {
+		if users := c.RelationNamed(auth.ID().OID, "users"); users != nil && users.Number("id") != 0 && !slices.Contains(users.References, r.OID) {
 			keys = append(keys, desc.ForeignKey{Columns: []int16{r.Number(ref.column)}, Target: users.OID, Keys: []int16{users.Number("id")}})
 		}
 	}
@@ -96,6 +99,11 @@ func impliedKeys(c catalog.Snapshot, r *desc.Relation) (keys []desc.ForeignKey) 
 func (g *graph) isFileContent(r *desc.Relation, parent *table) bool {
 	return r.Schema == parent.Schema && r.Name == "contents" &&
 		slices.ContainsFunc(parent.parents, func(l *link) bool { return l.implied && g.catalog.Schema(l.child.Schema).Name == "storage" })
+}
+
+// freesFileContent implements branch.Erasure.Completes.
+func freesFileContent(c catalog.Snapshot, t *desc.TriggerDef) bool {
+	return t.Name == "detach_content" && c.Schema(c.Relation(t.Table).Schema).Name == "storage"
 }
 
 // applicationResidue returns what file storage keeps of the deleted rows.
@@ -129,7 +137,7 @@ func signInRecords(c catalog.Snapshot, r *desc.Relation) *branch.Records {
 			return cmp.Or(entry.Traits.User, entry.Actor)
 		}}
 	case r.Name == "mail" && c.Schema(r.Schema).Name == "datapunk_auth" && hasSignIn(c):
-		return &branch.Records{Subjects: usersTable}
+		return &branch.Records{Subjects: usersTable, Column: "recipient", Addresses: []string{"email", "email_change"}, Created: "created"}
 	}
 	return nil
 }
@@ -182,4 +190,24 @@ func deleteSignInRecords(s ext.Session, c catalog.Snapshot, users *desc.Relation
 	deleted["datapunk_auth.mail"] = int64(len(mails))
 	maps.DeleteFunc(deleted, func(_ string, n int64) bool { return n == 0 })
 	return deleted, err
+}
+
+// deleteStrayRecords deletes the records of a user whose row is gone. Its addresses may have gone with it, so a branch loses the
+// mail to all that no user has.
+func deleteStrayRecords(s ext.Session, c catalog.Snapshot, users *desc.Relation, id string) error {
+	addresses := []string{}
+	if c.Get(desc.ClassDatabase, c.Database()).(*desc.Database).Root != 0 {
+		rows, err := s.System("SELECT DISTINCT recipient FROM datapunk_auth.mail")
+		if err != nil {
+			return err
+		}
+		_, err = s.Run(ext.Query{SQL: "SELECT pg_catalog.json_array_elements_text($1::pg_catalog.json) EXCEPT SELECT email_change FROM " + scanOf(c, users),
+			Args: []any{toJSON(each(rows, func(r ext.Row) string { return r.Text(0) }))},
+			Each: func(r ext.Row) error { addresses = append(addresses, r.Text(0)); return nil }})
+		if err != nil {
+			return err
+		}
+	}
+	_, err := deleteSignInRecords(s, c, users, []string{id}, addresses)
+	return err
 }

@@ -33,7 +33,7 @@ type residue struct {
 type probe struct{ place, state, query, until string }
 
 var probes = []probe{
-	{"history", "remains", `SELECT 'datapunk.as_of, undrop and restore_table can read the rows.', clock_timestamp() + setting::interval
+	{"history", "remains", `SELECT 'The rows are kept for datapunk.history, but reading their tables as of an earlier time is refused.', clock_timestamp() + setting::interval
 		FROM current_setting('datapunk.history') setting WHERE setting <> '0'`, "datapunk.history has passed since the commit"},
 	{"archive", "possible", `SELECT format('Archiving is %s; latest backup: %s.', state, coalesce(last_backup::text, 'none'))
 		FROM pg_datapunk.archive_status WHERE target <> ''`, "a backup with keep has removed all backups from before the erasure; no time is scheduled"},
@@ -94,7 +94,10 @@ func (g *graph) storeReceipt(key, shared string, deleted, unlinked map[string]in
 			oids = append(oids, fmt.Sprint(uint32(p.OID)))
 		}
 	}
-	remains := each(probes, func(p probe) residue { return p.run(g.s, "{"+strings.Join(oids, ",")+"}") })
+	var remains []residue
+	if !inRestore(g.s) {
+		remains = each(probes, func(p probe) residue { return p.run(g.s, "{"+strings.Join(oids, ",")+"}") })
+	}
 	branches, err := g.branchResidue()
 	if err = cmp.Or(context.Cause(g.s.Context()), err); err != nil {
 		return nil, err

@@ -21,7 +21,9 @@ type search struct {
 	shared string
 	// erasing locks the rows that can be referred to, and stops at links that detach.
 	erasing bool
-	bytes   int
+	// repeating lets the search begin without the subject's row, and absent is set if it has.
+	repeating, absent bool
+	bytes             int
 }
 
 // run searches from the row with a primary key.
@@ -94,10 +96,23 @@ func (x *search) start(key string) error {
 		return err
 	}
 	n, err := x.count(t, x.matches(x.seed, "t", "$1"), x.arguments())
-	if err == nil && n == 0 {
+	if err != nil || n > 0 {
+		return err
+	}
+	for _, l := range t.children {
+		if !x.repeating || !l.implied || l.child == t || !slices.Equal(l.keys, columns) {
+			continue
+		}
+		if n, err := x.count(l.child, x.matches(l, "t", "$1"), x.arguments()); err != nil {
+			return err
+		} else if n > 0 {
+			l.values, x.absent = x.seed.values, true
+		}
+	}
+	if !x.absent {
 		return pgerr.Newf(pgerr.NoDataFound, "table \"%s\" has no row with this key", t.Name)
 	}
-	return err
+	return nil
 }
 
 // parseKey returns the texts of a key's columns. A composite key is a JSON object.

@@ -75,24 +75,27 @@ func (g *graph) export(key, shared string) (any, error) {
 
 // repeatErasure implements branch.Erasure.Repeat.
 func repeatErasure(s ext.Session, table types.OID, key, shared string, borrowed []branch.BorrowedKey) error {
-	err := s.Try(func() error {
-		_, err := eraseWith(s, ext.Row{fmt.Sprint(uint32(table)), key, shared}, borrowed)
+	defer branch.Erasing(s)()
+	var receipt any
+	err := s.Try(func() (err error) {
+		receipt, err = eraseWith(s, ext.Row{fmt.Sprint(uint32(table)), key, shared}, true, borrowed)
 		return err
 	})
-	if !pgerr.Is(err, pgerr.NoDataFound) || pgerr.Of(err).Where != "" { // an error of a trigger
+	if receipt != nil || err != nil && (!pgerr.Is(err, pgerr.NoDataFound) || pgerr.Of(err).Where != "") { // the latter is an error of a trigger
 		return err
 	}
 	c, err := s.Catalog()
-	if err == nil && hasSignIn(c) && ext.QualifiedName(c, c.Relation(table)) == usersTable { // a merge brings records without their user
-		_, err = deleteSignInRecords(s, c, c.Relation(table), []string{strings.ToLower(key)}, []string{})
+	if err != nil || !hasSignIn(c) || ext.QualifiedName(c, c.Relation(table)) != usersTable {
+		return err
 	}
-	return err
+	return deleteStrayRecords(s, c, c.Relation(table), strings.ToLower(key))
 }
 
-func eraseSubject(s ext.Session, args ext.Row) (any, error) { return eraseWith(s, args, nil) }
+func eraseSubject(s ext.Session, args ext.Row) (any, error) { return eraseWith(s, args, false, nil) }
 
-// eraseWith also follows some foreign keys that are not declared.
-func eraseWith(s ext.Session, args ext.Row, borrowed []branch.BorrowedKey) (any, error) {
+// eraseWith also follows some foreign keys that are not declared. A repetition may find only rows that refer to the subject by
+// those, and then leaves no receipt.
+func eraseWith(s ext.Session, args ext.Row, repeating bool, borrowed []branch.BorrowedKey) (any, error) {
 	defer branch.Erasing(s)()
 	if err := needReadCommitted(s, "erase_subject"); err != nil {
 		return nil, err
@@ -104,7 +107,8 @@ func eraseWith(s ext.Session, args ext.Row, borrowed []branch.BorrowedKey) (any,
 	if err != nil {
 		return nil, err
 	}
-	if err := (&search{graph: g, shared: args.Text(2), erasing: true}).run(keyText(args[1])); err != nil {
+	x := &search{graph: g, shared: args.Text(2), erasing: true, repeating: repeating}
+	if err := x.run(keyText(args[1])); err != nil {
 		return nil, err
 	}
 	key, err := g.canonicalKey(keyText(args[1]))
@@ -131,7 +135,7 @@ func eraseWith(s ext.Session, args ext.Row, borrowed []branch.BorrowedKey) (any,
 	if err != nil {
 		return nil, err
 	}
-	if err := g.rewriteLater(s); err != nil {
+	if err := g.rewriteLater(s); err != nil || x.absent {
 		return nil, err
 	}
 	return g.storeReceipt(key, args.Text(2), deleted, unlinked, inCopies)

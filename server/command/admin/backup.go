@@ -23,7 +23,7 @@ const timeLayout = "2006-01-02 15:04:05.999999-07"
 // Backups is what a node does for the procedures that back up and restore.
 type Backups struct {
 	*backup.Keeper
-	// RestoreNode restores the node as of a point in time into a temporary directory, for reading. done removes it again.
+	// RestoreNode restores the node as of a point in time into a temporary directory. done removes it again.
 	RestoreNode func(context.Context, *backup.Target, backup.Moment) (then Store, r backup.Restored, done func(), err error)
 }
 

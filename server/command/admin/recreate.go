@@ -38,7 +38,12 @@ type tableRestore struct {
 }
 
 // recreateTable copies a table from a Reader, in the current transaction.
-func (a *Admin) recreateTable(from Reader, table types.OID, newName string, acceptsLoss bool) error {
+func (a *Admin) recreateTable(from pastTables, table types.OID, newName string, acceptsLoss bool) error {
+	if from.temporary != nil {
+		if err := a.prepareRestored(*from.temporary, a.env.Database.OID, table); err != nil {
+			return err
+		}
+	}
 	then, err := from.Catalog()
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
 	"datapunk/executor/ddl"
+	"datapunk/ext"
 	"datapunk/ext/datapunk"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
@@ -89,6 +90,9 @@ func (a *Admin) RestoreDatabase(args datapunk.Restore) error {
 	if d == nil {
 		return pgerr.Newf(pgerr.UndefinedDatabase, "database \"%s\" did not exist then", args.Name)
 	}
+	if err := a.prepareRestored(then, d.OID, 0); err != nil {
+		return err
+	}
 	source := ddl.Source{}
 	if source.Catalog, err = then.Catalog.Latest(d.OID); err != nil {
 		return err
@@ -105,6 +109,27 @@ func (a *Admin) RestoreDatabase(args datapunk.Restore) error {
 		return err
 	}
 	return a.env.DDL(a.ctx, w).RestoreDatabase(format.ClipName(name), source, roles)
+}
+
+// prepareRestored runs the extensions' BeforeRestore in a temporary node.
+func (a *Admin) prepareRestored(then Store, database, table types.OID) error {
+	r, err := then.OpenReader(database, 0, `"$user", public`)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	r.Attach(&client.Local{})
+	return r.Do(a.ctx, func(restored ext.Session) error {
+		for _, e := range ext.All() {
+			if e.BeforeRestore == nil {
+				continue
+			}
+			if err := e.BeforeRestore(a.env.ExtensionSession, restored, table); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // rolesOf lists the roles that a database and its objects name.
@@ -173,23 +198,30 @@ func (a *Admin) needsArchive(kept kv.Timestamp, table types.OID) (placed bool) {
 	return placed
 }
 
+// pastTables is a Reader of the current database.
+type pastTables struct {
+	Reader
+	// temporary is the restored node that it reads, or nil for the history of this one.
+	temporary *Store
+}
+
 // pastReader opens a session on the current database as it was: at a timestamp if the store still has that, else
 // by point-in-time recovery from a target.
-func (a *Admin) pastReader(kept kv.Timestamp, source string, at backup.Moment) (r Reader, done func(), err error) {
+func (a *Admin) pastReader(kept kv.Timestamp, source string, at backup.Moment) (r pastTables, done func(), err error) {
 	then, remove := a.node.Store, func() {}
 	if kept == 0 || source != "" || a.node.ReadAt(kept, func(kv.View) error { return nil }) != nil {
 		if then, remove, err = a.restoreNode(source, at); err != nil {
-			return nil, nil, err
+			return r, nil, err
 		}
-		kept = 0
+		kept, r.temporary = 0, &then
 	}
 	path := a.env.PathNames()
 	for i := range path {
 		path[i] = format.QuoteIdent(path[i])
 	}
-	if r, err = then.OpenReader(a.env.Database.OID, kept, strings.Join(path, ", ")); err != nil {
+	if r.Reader, err = then.OpenReader(a.env.Database.OID, kept, strings.Join(path, ", ")); err != nil {
 		remove()
-		return nil, nil, err
+		return r, nil, err
 	}
 	return r, func() { r.Close(); remove() }, nil
 }

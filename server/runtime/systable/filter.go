@@ -93,7 +93,8 @@ func (t Tables) privilegeFilter(rel *desc.Relation) *catalogFilter {
 }
 
 func (t Tables) masked() bool {
-	return t.env.MaskPolicy(t.snapshot).Masks(t.env.User.OID) || t.env.ConcealsSecrets() || t.env.InBranch()
+	return t.env.MaskPolicy(t.snapshot).Masks(t.env.User.OID) || t.env.ConcealsSecrets() || t.env.InBranch() ||
+		t.env.Txn != nil && t.env.Txn.Options().Past != 0
 }
 
 // hasSecretSetting reports whether a row of pg_db_role_setting has a parameter whose name suggests a secret.

@@ -55,7 +55,7 @@ type Env struct {
 	// HighestRow returns the highest row number that a storage has allocated.
 	HighestRow func(storage uint32) (uint64, error)
 	MaskPolicy func(snapshot catalog.Snapshot) mask.Policy
-	// MainDenies reports whether the main database of the session's branch denies the current role a column.
+	// MainDenies reports whether the present main database denies the current role a column of a branch or of the past.
 	MainDenies func(snapshot catalog.Snapshot, relation types.OID, column int16) bool
 }
 
