@@ -43,12 +43,9 @@ func (f *finder) withRemains(absent []subject) ([]subject, error) {
 
 // findReferences adds to found the subjects of one table whose keys are in some columns.
 func (f *finder) findReferences(rel *desc.Relation, columns []string, subjects []subject, found map[subjectName]bool) error {
-	byKey, primary, all := map[string]subjectName{}, primaryColumns(subjects[0].relation), make([]int, len(columns))
-	for i := range all {
-		all[i] = i
-	}
+	byKey := map[string]subjectName{}
 	for _, s := range subjects {
-		byKey[fingerprint(s.cells(primary), all)] = s.subjectName
+		byKey[s.identity] = s.subjectName
 	}
 	positions := positionsOf(rel, columns)
 	return f.each(rel, func(_ *tableState, r row) bool {

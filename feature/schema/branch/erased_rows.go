@@ -50,6 +50,15 @@ func primaryColumns(rel *desc.Relation) []string {
 	return nil
 }
 
+// identity returns the fingerprint of a row that consists of a key.
+func (key row) identity() string {
+	all := make([]int, len(key))
+	for i := range all {
+		all[i] = i
+	}
+	return fingerprint(key, all)
+}
+
 // find returns the row of a table or its partitions that has a unique key, or nil.
 func (f *finder) find(rel *desc.Relation, columns []string, key row) (t *tableState, found row, err error) {
 	if rel.Partition != nil {
@@ -66,9 +75,9 @@ func (f *finder) find(rel *desc.Relation, columns []string, key row) (t *tableSt
 		}
 		f.tables[rel.OID] = t
 	}
-	positions, inKey, all := positionsOf(rel, columns), make([]int, len(rel.Columns)), make([]int, len(columns))
+	positions, inKey := positionsOf(rel, columns), make([]int, len(rel.Columns))
 	for i, position := range positions {
-		inKey[position], all[i] = i, i
+		inKey[position] = i
 	}
 	if slices.Equal(slices.Sorted(slices.Values(primaryColumns(rel))), slices.Sorted(slices.Values(columns))) {
 		found, err = t.find(nil, key, inKey)
@@ -87,7 +96,7 @@ func (f *finder) find(rel *desc.Relation, columns []string, key row) (t *tableSt
 			f.byUnique[name][fingerprint(c.old, positions)] = c.old
 		}
 	}
-	return t, f.byUnique[name][fingerprint(key, all)], nil
+	return t, f.byUnique[name][key.identity()], nil
 }
 
 // each calls fn with the rows of a table and its partitions, for as long as that returns true.
@@ -166,13 +175,14 @@ type subjectGroup struct {
 }
 
 func (r *repository) erasedIn(st state) (*erasedRows, error) {
-	subjects, _, err := r.unrepeated(st)
+	subjects, absent, err := r.unrepeated(st)
 	if err == nil {
 		subjects, err = r.withoutMerged(st, subjects)
 	}
-	missing := missingKeysOf(st.catalog, subjects...)
-	borrowed := missing.borrowed
-	e := &erasedRows{r.newFinder(st), map[*desc.Relation]*subjectGroup{}, map[string]map[string]bool{}, missing.unfollowed(st.catalog)}
+	unfollowed := missingKeysOf(st.catalog, subjects...).unfollowed(st.catalog)
+	e := &erasedRows{r.newFinder(st), map[*desc.Relation]*subjectGroup{}, map[string]map[string]bool{}, unfollowed}
+	subjects = append(subjects, absent...)
+	borrowed := missingKeysOf(st.catalog, subjects...).borrowed
 	for _, s := range subjects {
 		if e.groups[s.relation] == nil {
 			e.groups[s.relation] = &subjectGroup{s.relation, map[string]bool{}, leadingTo(st.catalog, s.relation, borrowed), borrowed}
@@ -260,6 +270,8 @@ func (e *erasedRows) leads(g *subjectGroup, rel *desc.Relation, r row, seen map[
 		found := false
 		if parent != nil {
 			found, err = e.leads(g, t.Desc, parent, seen)
+		} else if k.Target == g.table.OID && slices.Equal(namesOf(g.table, k.Keys), primaryColumns(g.table)) {
+			found = g.identities[key.identity()] // the state has deleted the subject, but not this row
 		}
 		if found || err != nil {
 			return found, err

@@ -174,7 +174,8 @@ func (r *repository) unrepeated(st state) (present, absent []subject, _ error) {
 		} else if s != nil {
 			present = append(present, *s)
 		} else if rel, _ := rows.table(name, receipt); primaryColumns(rel) != nil {
-			absent = append(absent, subject{subjectName: name, receipt: receipt, relation: rel, absent: true})
+			absent = append(absent, subject{subjectName: name, receipt: receipt, relation: rel,
+				identity: name.cells(primaryColumns(rel)).identity(), absent: true})
 		}
 	}
 	for _, list := range [][]subject{present, absent} {

@@ -132,6 +132,7 @@ func TestErasureFollowsChangedColumns(t *testing.T) {
 	b.Want("SELECT datapunk.repeat_erasures()", "1")
 	b.Want("SELECT name, count(*) FROM ("+strings.Join(all, " UNION ALL ")+") t GROUP BY 1", "kept|6")
 
+	n.Want("SELECT count(*) FROM dolt_diff('main', 'deleted', 'renamed') d WHERE d::text ~ 'erased'", "0")
 	deleted.Fails("TABLE renamed", "repeat_erasures")
 	deleted.Want("SELECT datapunk.repeat_erasures()", "1")
 	deleted.Want("SELECT name FROM renamed", "kept")
