@@ -17,7 +17,9 @@ import (
 func (f *finder) withRemains(absent []subject) ([]subject, error) {
 	byTable, found := map[*desc.Relation][]subject{}, map[subjectName]bool{}
 	for _, s := range absent {
-		byTable[s.relation] = append(byTable[s.relation], s)
+		if primaryNumbers(s.relation) != nil {
+			byTable[s.relation] = append(byTable[s.relation], s)
+		}
 	}
 	for table, subjects := range byTable {
 		c, primary := f.st.catalog, primaryColumns(table)

@@ -41,10 +41,12 @@ func positionsOf(rel *desc.Relation, names []string) (positions []int) {
 	return positions
 }
 
-func primaryColumns(rel *desc.Relation) []string {
+func primaryColumns(rel *desc.Relation) []string { return namesOf(rel, primaryNumbers(rel)) }
+
+func primaryNumbers(rel *desc.Relation) []int16 {
 	if rel != nil {
 		if i := slices.IndexFunc(rel.Uniques, func(u desc.Unique) bool { return u.Primary }); i >= 0 {
-			return namesOf(rel, rel.Uniques[i].Columns)
+			return rel.Uniques[i].Columns
 		}
 	}
 	return nil
@@ -181,7 +183,7 @@ func (r *repository) erasedIn(st state) (*erasedRows, error) {
 	}
 	unfollowed := missingKeysOf(st.catalog, subjects...).unfollowed(st.catalog)
 	e := &erasedRows{r.newFinder(st), map[*desc.Relation]*subjectGroup{}, map[string]map[string]bool{}, unfollowed}
-	subjects = append(subjects, absent...)
+	subjects = append(subjects, slices.DeleteFunc(absent, func(s subject) bool { return primaryNumbers(s.relation) == nil })...)
 	borrowed := missingKeysOf(st.catalog, subjects...).borrowed
 	for _, s := range subjects {
 		if e.groups[s.relation] == nil {

@@ -173,7 +173,7 @@ func (r *repository) unrepeated(st state) (present, absent []subject, _ error) {
 			return nil, nil, err
 		} else if s != nil {
 			present = append(present, *s)
-		} else if rel, _ := rows.table(name, receipt); primaryColumns(rel) != nil {
+		} else if rel, _ := rows.table(name, receipt); rel != nil {
 			absent = append(absent, subject{subjectName: name, receipt: receipt, relation: rel,
 				identity: name.cells(primaryColumns(rel)).identity(), absent: true})
 		}

@@ -1,6 +1,7 @@
 package branch
 
 import (
+	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -12,6 +13,7 @@ import (
 	"datapunk/kv/shard"
 	"datapunk/sql/logical"
 	"datapunk/types"
+	"datapunk/types/datetime"
 )
 
 func readsPast(s ext.Session) bool { return s.Store().Options().Past != 0 }
@@ -104,10 +106,15 @@ func closedInPast(s ext.Session, c catalog.Snapshot) (map[types.OID]bool, error)
 	// This is unerased without the merge base, which may have been released since.
 	st := state{revision: r.working(), catalog: c, view: view}
 	subjects, absent, err := r.unrepeated(st)
-	if err == nil {
-		absent, err = r.newFinder(st).withRemains(absent)
-	}
 	if err != nil {
+		return nil, err
+	}
+	moment := int64(datetime.TimestampOf(version.moment.Time()))
+	later := slices.IndexFunc(absent, func(s subject) bool { return s.at >= moment })
+	if later >= 0 { // their rows may have had other keys then
+		subjects, absent = append(subjects, absent[later:]...), absent[:later]
+	}
+	if absent, err = r.newFinder(st).withRemains(absent); err != nil {
 		return nil, err
 	}
 	closed := tablesOfSubjects(c, append(subjects, absent...))
@@ -136,6 +143,9 @@ func eraseRestored(s, restored ext.Session, table types.OID) error {
 	if err != nil {
 		return err
 	}
+	if err := r.checkSameKeys(st, table); err != nil {
+		return err
+	}
 	subjects, err := r.unerased(st)
 	if err != nil {
 		return err
@@ -152,7 +162,39 @@ func eraseRestored(s, restored ext.Session, table types.OID) error {
 	if len(subjects) == 0 {
 		return nil
 	}
-	return r.withoutTriggers(func() error { return r.eraseAgain(st, subjects) })
+	if err := r.withoutTriggers(func() error { return r.eraseAgain(st, subjects) }); err != nil {
+		return err
+	}
+	for _, oid := range slices.Sorted(maps.Keys(tablesOfSubjects(st.catalog, subjects))) {
+		view := st.catalog.Relation(oid)
+		if view.Kind != desc.MatView || view.Maintenance() != desc.Manual || view.BucketColumn() > 0 || view.View.Empty || table != 0 && table != oid {
+			continue
+		}
+		name := ext.QualifiedName(st.catalog, view)
+		if err := r.s.RunDDL("REFRESH MATERIALIZED VIEW " + name + " WITH NO DATA"); err != nil {
+			return err
+		}
+		s.Notice(&ext.Error{Severity: "NOTICE", Code: "00000", Message: "materialized view " + name + " is restored without data, since it may have had erased rows",
+			Hint: "Use the REFRESH MATERIALIZED VIEW command."})
+	}
+	return nil
+}
+
+// checkSameKeys fails if a restored state has another primary key for a table in which subjects were erased since. Their rows
+// cannot be found then. table is the one to be restored, or 0 for all.
+func (r *repository) checkSameKeys(st state, table types.OID) error {
+	_, absent, err := r.unrepeated(st)
+	for _, s := range absent {
+		now := s.in.Relation(s.relation.OID)
+		if now == nil || slices.Equal(primaryNumbers(now), primaryNumbers(s.relation)) {
+			continue
+		}
+		if table == 0 || tablesOfSubjects(st.catalog, []subject{s})[table] {
+			return errState("cannot find the rows of an erased subject in table \"%s\"", s.relation.Name).
+				WithDetail("The table had another primary key at that moment.").WithHint("Restore a moment after the change of its key.")
+		}
+	}
+	return err
 }
 
 // withoutTriggers runs fn while triggers are disabled. Their effects outside the database must not be repeated by a restore. Unlike

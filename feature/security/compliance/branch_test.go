@@ -210,3 +210,31 @@ func TestRestoreRepeatsErasures(t *testing.T) {
 	earlier.Fails("DELETE FROM dropped", "fired")
 	n.Fails("DELETE FROM dropped", "fired")
 }
+
+func TestErasureAfterChangedKey(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t, "datapunk.history=1h")
+	n.Run("CREATE TABLE person (id int PRIMARY KEY, name text); INSERT INTO person VALUES (1, 'erased')")
+	before := n.Run(now)
+	n.Run("UPDATE person SET id = 5")
+	n.Run("SELECT datapunk.erase_subject('person', 5)")
+	n.Run("SET datapunk.as_of = '" + before + "'")
+	n.Fails("TABLE person", "erased since that moment")
+}
+
+func TestRestoreKeepsNoCopyOfErasedRows(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t, "datapunk.archive="+t.TempDir())
+	n.Await("SELECT last_backup IS NOT NULL FROM datapunk.archive_status", "t")
+	n.Run(people + "; CREATE MATERIALIZED VIEW m AS TABLE note; CREATE TABLE rekeyed (id int PRIMARY KEY, uid int); INSERT INTO rekeyed VALUES (1, 7)")
+	before := n.Run(now)
+	n.Run("SELECT datapunk.erase_subject('person', 1)")
+	n.Run("CALL datapunk.restore_database('postgres', '" + before + "', 'earlier')")
+	earlier := nodetest.Connect(t, n.URL("postgres", "earlier"))
+	earlier.Fails("TABLE m", "has not been populated")
+	earlier.Run("REFRESH MATERIALIZED VIEW m")
+	earlier.Want("SELECT name FROM m", "kept")
+	n.Run("ALTER TABLE rekeyed DROP CONSTRAINT rekeyed_pkey, ADD PRIMARY KEY (uid)")
+	n.Run("SELECT datapunk.erase_subject('rekeyed', 7)")
+	n.Fails("CALL datapunk.restore_table('rekeyed', '"+before+"', 'back')", "cannot find the rows of an erased subject")
+}
