@@ -167,7 +167,7 @@ func (b *Binder) fitPart(e expr.Expr, p *part, at int32) (expr.Expr, error) {
 	return b.Coerce(e, p.t, p.mod, types.Assignment, at)
 }
 
-// store returns a copy of a value in which the part at the end of a path is replaced.
+// storePart returns a copy of a value in which the part at the end of a path is replaced.
 func (b *Binder) storePart(s *scope, whole expr.Expr, path []*pg.Node, value expr.Expr, where int32) (expr.Expr, error) {
 	if len(path) == 0 {
 		return value, nil

@@ -190,7 +190,7 @@ func (b *Binder) ErrByClass(what string, t *types.Type) *pgerr.Error {
 		WithDetail("Its values compare by a user-defined operator class.")
 }
 
-// refuseExecution returns the error of a construct that cannot be executed, or nil for a definition that is only printed or stored.
+// refuseExecution returns err if the statement will run, and nil if it is only bound to be printed or stored.
 func (b *Binder) refuseExecution(err error) error {
 	if b.DefinitionOnly {
 		return nil

@@ -91,7 +91,7 @@ type restriction struct {
 	any    []bound
 }
 
-// bound is one: by its strategy in a btree family, or differs.
+// bound is a comparison with a constant. strategy is a B-tree strategy number, or the constant differs for <>.
 type bound struct {
 	strategy int
 	value    *vector.Vector

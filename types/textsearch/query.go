@@ -198,7 +198,7 @@ func (n *Node) Encode() []byte {
 	return n.append(binary.BigEndian.AppendUint32(nil, uint32(n.Size())))
 }
 
-// Key is the same for queries that are equal, since weights and prefixes do not count for that.
+// Key returns a string that equal queries share. Equality ignores weights and prefix flags.
 func (n *Node) Key() string {
 	var bare func(n *Node) *Node
 	bare = func(n *Node) *Node {

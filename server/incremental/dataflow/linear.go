@@ -156,7 +156,7 @@ func readsRelation(item logical.FromItem) bool {
 	return false
 }
 
-// inputName is one that no function in a catalog can have.
+// inputName is empty, so that it cannot clash with the name of a catalog function.
 const inputName = ""
 
 // inputRef returns a FROM item with the rows of scan.

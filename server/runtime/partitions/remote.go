@@ -21,7 +21,7 @@ const Add shard.GroupMethod[Request, rpc.None] = "session.partition"
 
 const addTimeout = 10 * time.Second
 
-// Request asks for the automatic partition of a key.
+// Request asks another node to create the partition that a row's key needs.
 type Request struct {
 	Database string
 	Table    types.OID

@@ -23,7 +23,7 @@ type Context struct {
 	StopTimeout func()
 }
 
-// life is an interrupt up to its next cancel.
+// life is a context that lasts until the next cancellation.
 type life struct {
 	context.Context
 	done  chan struct{}
