@@ -36,6 +36,9 @@ bench-indexes: build ## size, build, insert and query time of each index method 
 bench-rows: build ## rows with large values, four GIN indexes or uuid keys, on PostgreSQL 15 and Datapunk: equal answers, and ratios
 	@bench/rows.sh
 
+bench-pages: build ## an application's pages and counts over 300,000 rows with uuid keys, against PostgreSQL 18: ratios (needs micromamba)
+	@bench/pages.sh
+
 bench-sysbench: build ## sysbench's load, writes in memory, and five minutes of writes on twice the memory, against PostgreSQL 18: ratios (needs micromamba)
 	@bench/sysbench.sh
 

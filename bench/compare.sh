@@ -34,6 +34,11 @@ compare() {
     measure "$pg_port" "${@:2}"
     measure "$dp_port" "${@:2}"
   done >"$dir/rounds"
+  summarize "$1"
+}
+
+# summarize NAME prints that row from the measurements in $dir/rounds, without the first of each server.
+summarize() {
   awk -v name="$1" -v a="$pg_port" -v b="$dp_port" -v rounds="${ROUNDS:-2}" '
     NR > 2 { n[$1] += $2; tps[$1] += $3 / rounds; us[$1] += $4 * 10000 }
     END { printf "%-16s %10.0f %10.0f %6.2f× %6.0f : %.0f\n", name, tps[a], tps[b], tps[b] / tps[a], us[a] / n[a], us[b] / n[b] }' "$dir/rounds"

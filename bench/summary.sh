@@ -1,13 +1,15 @@
 #!/usr/bin/env bash
 # Runs the main benchmarks on one binary, against PostgreSQL 18 and DuckDB, and prints the table that opens docs/reference/performance.md.
 # Their output stays in LOGS (bin/bench-summary). ONLY="oltp files" reruns those, and takes the others from there.
+# PEER=binary, such as an earlier release, takes PostgreSQL's place. The rows against other peers are then left out.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-logs=${LOGS:-bin/bench-summary}
+logs=${LOGS:-bin/bench-summary${PEER:+-${PEER##*/}}}
 mkdir -p "$logs"
 . test/install.sh
 pg=$(conda pg18 postgresql=18)
 export pg
+[ -z "${PEER:-}" ] || { PEER=$(realpath "$PEER") peer=${PEER##*/}; export PEER; }
 
 # run NAME COMMAND... runs the benchmark from which the following rows come.
 run() {
@@ -20,7 +22,7 @@ run() {
 
 # row WORK PEER PATTERN prints the geometric mean and the lowest of the speeds, such as 1.25x, in the matching lines.
 row() {
-  sed 's/×/x/' "$log" | awk -v work="$1" -v peer="$2" -v pattern="$3" '
+  sed 's/×/x/' "$log" | awk -v work="$1" -v peer="${peer:-$2}" -v pattern="$3" '
     $0 ~ pattern && !/geometric mean/ {
       speed = substr($0, match($0, /[0-9.]+x/)) + 0
       if (!n++ || speed < worst) worst = speed
@@ -46,8 +48,6 @@ rows() {
   run cascade bench/transactional/cascade.sh
   row 'a cascading delete' PostgreSQL ^cascade
   row 'count(*) just after writes' PostgreSQL ^count-
-  run dbt bench/dbt.sh
-  for peer in PostgreSQL DuckDB; do row 'a dbt run' $peer "^$peer total"; done
   run restore bench/restore.sh
   row 'restoring a dump: COPY, keys and indexes' PostgreSQL '^(copy|primary|index|foreign)'
   run rows TABLES='articles products orders' bench/rows.sh
@@ -57,13 +57,21 @@ rows() {
   run posts TABLES=posts CLIENTS=4 MODE=simple bench/rows.sh
   row "posts with uuid keys: an author's newest" PostgreSQL ^posts-author
   row 'posts with uuid keys: inserts with four GIN indexes' PostgreSQL ^posts-insert
+  run pages bench/pages.sh
+  row "an application's pages under uuid keys" PostgreSQL '^(page|grouped-count|newest) '
+  row 'a count just after a third of that table was updated' PostgreSQL '^updated-count '
   run sysbench bench/sysbench.sh
   row 'sysbench, load' PostgreSQL '^(small|large)-load '
   row 'sysbench, writes in memory' PostgreSQL '^small-write '
+  row 'sysbench, updates of an indexed column' PostgreSQL '^small-update '
+  row 'sysbench, point reads' PostgreSQL '^small-select '
   row 'sysbench, five minutes of writes on twice the memory' PostgreSQL '^large-write '
   row 'sysbench, the 99th percentile of those writes' PostgreSQL '^large-write-p99 '
   row 'sysbench, the worst second of those writes' PostgreSQL '^large-write-worst '
   row 'sysbench, reads after those writes' PostgreSQL '^large-read '
+  [ -z "${PEER:-}" ] || return 0
+  run dbt bench/dbt.sh
+  for other in PostgreSQL DuckDB; do row 'a dbt run' $other "^$other total"; done
   run vector bench/transactional/vector.sh
   row 'HNSW inserts and searches' pgvector ^vector-
   run spatial bench/transactional/spatial.sh

@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # Debian's sysbench against PostgreSQL 18, with THREADS (8) clients on four tables. The node's memory budget and PostgreSQL's shared_buffers
 # are both MEMORY_MB (512); both also use the page cache. PARTS ("small large") selects:
-#   small  loads 400,000 rows, which fit the budget, and runs oltp_write_only ROUNDS (2) times for SECONDS_EACH (5) on each server in turn.
+#   small  loads 400,000 rows, which fit the budget, and runs oltp_write_only, oltp_update_index and oltp_point_select
+#          ROUNDS (2) times for SECONDS_EACH (5) on each server in turn.
 #   large  loads twice the budget, runs oltp_write_only for SECONDS_LONG (300), and then oltp_read_only for SECONDS_READS (15).
 #          It also compares the 99th percentile of the writes' latency, and the transactions of their worst second.
-# A ratio above 1 means that Datapunk is better. The servers listen at PORT (5491) and the next port.
+# KEYS (uniform) is the distribution of the keys. A ratio above 1 means that Datapunk is better.
+# The servers listen at PORT (5491) and the next port.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . test/install.sh
@@ -18,7 +20,7 @@ tables=4 row_bytes=256 # of a row with its index entries in PostgreSQL
 # run PORT TEST ARGUMENTS... runs sysbench on tables of $rows rows each.
 run() {
   sysbench "$2" --db-driver=pgsql --pgsql-host="$dir" --pgsql-port="$1" --pgsql-user=postgres --pgsql-db=postgres \
-    --tables=$tables --table-size="$rows" --threads="${THREADS:-8}" "${@:3}" >"$dir/out" || { cat "$dir/out" >&2; exit 1; }
+    --tables=$tables --table-size="$rows" --threads="${THREADS:-8}" --rand-type="${KEYS:-uniform}" "${@:3}" >"$dir/out" || { cat "$dir/out" >&2; exit 1; }
 }
 
 # record PORT NAME VALUE [CPU] adds a result, with the server's microseconds of CPU time for each transaction or row.
@@ -63,10 +65,13 @@ small() {
   rows=100000
   for port in "$pg_port" "$dp_port"; do load "$port" small-load; done
   report small-load
-  for _ in $(seq "${ROUNDS:-2}"); do
-    for port in "$pg_port" "$dp_port"; do workload "$port" small-write oltp_write_only "${SECONDS_EACH:-5}"; done
+  for entry in write:oltp_write_only update:oltp_update_index select:oltp_point_select; do
+    for port in "$pg_port" "$dp_port"; do workload "$port" warm-up "${entry#*:}" "${SECONDS_EACH:-5}"; done
+    for _ in $(seq "${ROUNDS:-2}"); do
+      for port in "$pg_port" "$dp_port"; do workload "$port" "small-${entry%:*}" "${entry#*:}" "${SECONDS_EACH:-5}"; done
+    done
+    report "small-${entry%:*}"
   done
-  report small-write
 }
 
 large() {
