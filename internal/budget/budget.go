@@ -4,6 +4,8 @@
 // Single values and the scratch space of functions are known only to Go's collector. Code that allocates a large one calls
 // Check, NewClaim or Grow first (heap.go), which compare the heap with the runtime's limit (debug.SetMemoryLimit).
 //
+// What statements do not use is lent to caches, which return it before anybody is refused (loan.go).
+//
 //	Account (node, limit) ── Account (session) ── Account (statement) ── Lease (operator)
 //
 // Invariants:
@@ -31,6 +33,7 @@ type Account struct {
 	used   atomic.Int64
 	soft   atomic.Int64 // see Charge
 	closed atomic.Bool
+	loan   atomic.Pointer[Loan] // of a root, or nil
 }
 
 // New makes the root of a tree; a limit of 0 is none.
@@ -41,7 +44,10 @@ func New(limit int64) *Account {
 }
 
 // SetLimit changes the limit. What is in use beyond a lower one stays until it is released.
-func (a *Account) SetLimit(limit int64) { a.limit.Store(limit) }
+func (a *Account) SetLimit(limit int64) {
+	a.limit.Store(limit)
+	a.recall()
+}
 
 // Through returns a link below a that also charges quota, the root of another tree. So limits may overlap without being nested.
 // The link only serves as a parent. Refusals by quota carry the name.
@@ -94,6 +100,7 @@ func (a *Account) Reserve(n int64) error {
 				}
 			}
 		}
+		x.recall()
 	}
 	return nil
 }
@@ -125,6 +132,7 @@ func (a *Account) Charge(n int64) {
 	}
 	for x := a; x != nil; x = x.parent {
 		x.counter().soft.Add(n)
+		x.recall()
 	}
 }
 

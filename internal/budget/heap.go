@@ -19,11 +19,13 @@ const Large = 1 << 20
 // the runtime, unless the heap already exceeds the limit by 1/overdue of it.
 const forced, overdue = 64, 8
 
-// heap is the last known state of the Go heap. The mutex protects promised and sample.
+// heap is the last known state of the Go heap. The mutex protects the fields that are not atomic.
 var heap struct {
 	sync.Mutex
 	promised int64 // the sum of the open Claims
 	sample   [5]metrics.Sample
+	loans    []*Loan
+	watched  bool          // watchHeap is waiting for the next collection
 	tight    atomic.Bool   // at the last reading, live objects took more than half of the limit
 	spare    atomic.Int64  // the result of Spare at that reading
 	calls    atomic.Uint64 // of Spare
@@ -40,8 +42,12 @@ func usage() (limit, used, live int64) {
 	s := &heap.sample
 	metrics.Read(s[:])
 	value := func(i int) int64 { return int64(min(s[i].Value.Uint64(), math.MaxInt64)) }
-	heap.tight.Store(value(1) > value(0)/2)
-	heap.spare.Store(value(0) - value(0)/overdue - value(1))
+	owned := value(1) // the live objects that nobody can be made to give up
+	for _, l := range heap.loans {
+		owned -= l.filled()
+	}
+	heap.tight.Store(owned > value(0)/2)
+	heap.spare.Store(value(0) - value(0)/overdue - owned)
 	return value(0), value(2) - value(3) - value(4), value(1)
 }
 
@@ -76,6 +82,11 @@ func NewClaim(n int64) (Claim, error) {
 	}
 	if more := heap.promised + n; used+more > limit && (n > limit/forced || live+more > limit || used > limit+limit/overdue) {
 		if n < limit {
+			recallLoans(live + more - lendableHeap(limit))
+			runtime.GC()
+			_, used, live = usage()
+		}
+		if n < limit && live+more > limit && recallLoans(math.MaxInt64) { // the last collection had found less alive
 			runtime.GC()
 			_, used, live = usage()
 		}
