@@ -169,3 +169,9 @@ type AutonomousTxn interface {
 	// NewSession returns another session of the same store, which must be closed.
 	NewSession() Session
 }
+
+// RowCacher is a Txn whose point reads go through a row cache.
+type RowCacher interface {
+	// RowCacheBytes estimates the size to which that cache can grow.
+	RowCacheBytes() int64
+}

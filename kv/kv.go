@@ -416,6 +416,9 @@ type ScanOptions struct {
 	Reverse  bool // from the last key to the first
 	Versions bool // fill Batch.Versions
 	KeysOnly bool // leave the values out
+	// Cached lets a View's scan read and fill the range cache, which serves short scans without an iterator. The View must
+	// stay open until the scan's last row is read.
+	Cached bool
 	// Limit is a hint of how many rows will be read; 0 means all.
 	Limit int
 	// Since, if not 0, restricts the scan to rows changed after that timestamp. Deleted rows have an empty value (see

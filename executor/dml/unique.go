@@ -62,7 +62,7 @@ func (w *tableWriter) claimKey(x *table.Index, key []byte, arbiter bool) (*confl
 		usage := w.env.Tally.Of(x.Desc.OID)
 		usage.Now().Scans++
 	}
-	if !w.env.Uses(optimization.KeyFilter) {
+	if !w.env.Uses(optimization.KeyFilter) || !w.env.Uses(optimization.RangeCache) {
 		if filters, ok := kv.As[interface{ SkipKeyFilters() }](txn); ok {
 			filters.SkipKeyFilters()
 		}

@@ -118,7 +118,7 @@ func (s *spanReader) newScanner() (_ kv.Scanner, fresh bool, err error) {
 	case s.looksUpEntries():
 		return &entryLookup{e, span.Start}, false, nil
 	default:
-		scanner := s.view().Scan(span, kv.ScanOptions{Reverse: s.node.Reverse, Limit: s.budget})
+		scanner := s.view().Scan(span, kv.ScanOptions{Reverse: s.node.Reverse, Limit: s.budget, Cached: e.Uses(optimization.RangeCache)})
 		if local, ok := kv.As[kv.PeerScanner](scanner); ok {
 			return local.WithPeers(), false, nil
 		}

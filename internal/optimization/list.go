@@ -81,6 +81,7 @@ const (
 	EntryLookup
 	IndexProbeCache
 	TIDCache
+	RangeCache
 
 	// Operators.
 
@@ -218,6 +219,7 @@ var names = [count]string{
 	OrderedFetch:             "ordered-fetch",
 	EntryLookup:              "entry-lookup",
 	IndexProbeCache:          "index-probe-cache",
+	RangeCache:               "range-cache",
 	TIDCache:                 "tid-cache",
 	EmptyOuterSide:           "empty-outer-side",
 	JoinDictionary:           "join-dictionary",

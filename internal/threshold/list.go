@@ -61,7 +61,8 @@ const (
 	MinOrderedFetch         = normal*64 + small*3        // so many keys are fetched by a range scan
 	MinSegmentFetch         = normal*64 + small*3        // so many are fetched from segments,
 	MinFetchPerSegment      = normal*32 + small*2        // if each segment has so many of them on average
-	MinCompressedFetch      = normal*4 + small*2         // the same for a compressed table
+	MaxRowCacheFetchRows    = normal*(1<<26) + small*29  // unless they are read often, and the table has at most so many rows and fits the row cache
+	MinCompressedFetch      = normal*4 + small*2         // so many are fetched from the segments of a compressed table
 	MinSegmentLookups       = normal*16 + small*2        // after so many range lookups, a scan switches to segments
 	MinSegmentLookupRows    = normal*8 + small*2         // if they average so many rows
 	MinCachedProbes         = normal*8 + small*2         // after so many probes, an index may be copied to memory,
@@ -228,5 +229,8 @@ const (
 	KeyBoundLookups       = normal*64 + small*3           // the absent keys between two attempts to find a storage's greatest key
 	KeyFilterProbes       = normal*(1<<12) + small*19     // the searches after which a storage may get a Bloom filter of its keys
 	PreloadMisses         = normal*2048 + small*23        // the row cache misses after which a storage is read in order
+	RangePageBytes        = normal*(8<<10) + small*509    // the records with which a page of the range cache is built,
+	RangePageKeys         = normal*128 + small*5          // and the keys that are read for it
+	MaxRangeScanRows      = normal*2048 + small*41        // a longer scan stops its storage from entering the range cache
 	ReadAheadRows         = normal*128 + small*7          // the rows that are cached after a missed key
 )

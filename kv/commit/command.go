@@ -66,8 +66,8 @@ func (c *Command) awaited() bool {
 type Install struct {
 	Key     []byte
 	Version mvcc.Version
-	// Forget makes the commit evict the key from the row cache instead of caching Version.
-	Forget bool
+	// Large is set in a large commit, which updates the row cache only if that has the key already.
+	Large bool
 	// Replaces is set if the key may have older versions, so that it must be queued for garbage collection. Pipeline.Apply
 	// also sets it if the row cache knows of such versions.
 	Replaces bool

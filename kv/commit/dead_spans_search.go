@@ -111,7 +111,7 @@ func (s *Pipeline) endAtInherited(ctx context.Context, x *deadSpan) error {
 	if err != nil {
 		return err
 	}
-	it.Context = ctx
+	it.SetContext(ctx)
 	found, err := it.Next()
 	if found {
 		key, _ := it.Row()

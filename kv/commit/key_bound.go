@@ -32,8 +32,10 @@ func (b *keyBound) covers(key []byte) bool {
 }
 
 // NoteAbsent records that a lookup did not find key. Now and then it checks whether key is above all keys of its
-// storage, and if so makes it the bound that AboveAll uses.
-func (s *Pipeline) NoteAbsent(key []byte) {
+// storage, and if so makes it the bound that AboveAll uses. A storage can also have many ascending sequences, such as
+// one for each tenant. So if caches is true, for which the caller must have a view open, the keys from there on may
+// enter the range cache instead.
+func (s *Pipeline) NoteAbsent(key []byte, caches bool) {
 	b := &s.bounds[counterOf(key)]
 	b.Lock()
 	b.misses++
@@ -46,6 +48,9 @@ func (s *Pipeline) NoteAbsent(key []byte) {
 		b.Lock()
 		b.from, b.writes = append(b.from[:0], key...), writes
 		b.Unlock()
+	} else if id := kv.StorageOf(key); caches && next != nil && s.CachesRange(id.Span()) {
+		s.Ranges.NoteRead(id, 0)
+		_, _ = s.Ranges.Fill(&s.Reader, id, key, false, s.Slots.Safe()) // a read that needs the keys reports the error
 	}
 }
 

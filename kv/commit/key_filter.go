@@ -3,7 +3,6 @@ package commit
 import (
 	"errors"
 	"hash/maphash"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -162,11 +161,7 @@ func (l *keyFilters) followCommit(c *Command) {
 }
 
 // writesInBulk reports whether a command creates or drops a storage, or may have spilled writes to it.
-func (c *Command) writesInBulk(id kv.StorageID) bool {
-	for _, run := range c.Runs {
-		if len(run.Spans) == 0 || slices.ContainsFunc(run.Spans, func(s kv.Span) bool { return kv.StorageOf(s.Start) <= id && id <= kv.StorageOf(s.End) }) {
-			return true
-		}
-	}
-	return slices.Contains(c.Created, id) || slices.Contains(c.Dropped, id)
+func (c *Command) writesInBulk(id kv.StorageID) (writes bool) {
+	c.eachBulkWrite(func(first, last kv.StorageID) { writes = writes || first <= id && id <= last })
+	return writes
 }

@@ -18,6 +18,7 @@ func (s *Pipeline) Collect() error {
 		return err
 	}
 	s.stalled.Store(s.Store.Behind())
+	s.Ranges.Trim()
 	safe := s.Slots.Advance()
 	if err := s.removeDropped(safe); err != nil {
 		return err

@@ -6,8 +6,8 @@
 //   - Package gc removes the versions that no snapshot can see.
 //   - Package space compacts files to return the disk that this frees.
 //
-// Pipeline connects them, and holds what commits keep up to date: row cache, transaction status, ids, write counters, dead
-// spans, pins and forks.
+// Pipeline connects them, and holds what commits keep up to date: row and range caches, transaction status, ids, write
+// counters, dead spans, pins and forks.
 //
 // Invariants:
 //
@@ -28,6 +28,7 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/gc"
 	"datapunk/kv/mvcc"
+	"datapunk/kv/rangecache"
 	"datapunk/kv/space"
 	"datapunk/kv/store"
 	"datapunk/kv/stream"
@@ -76,6 +77,7 @@ type Pipeline struct {
 	Space *space.Manager
 
 	Cache     *mvcc.Cache // of rows
+	Ranges    rangecache.Cache
 	Runs      *mvcc.Runs
 	Reader    mvcc.Reader
 	Retention mvcc.Retention
@@ -135,6 +137,7 @@ func Open(o Options) (*Pipeline, error) {
 	s.Slots = mvcc.NewSlots(s.Oracle)
 	s.Reader = mvcc.Reader{Store: o.Store, Runs: s.Runs, Retention: &s.Retention, Slots: s.Slots}
 	s.Cache = mvcc.NewCache(o.RowCacheBytes)
+	s.Ranges.SetCapacity(o.RowCacheBytes / RangeCacheShare)
 	s.cells.init()
 	s.Space = space.NewManager(o.Store, o.Clock)
 	s.GC = gc.New(gc.Env{
@@ -286,8 +289,8 @@ func (s *Pipeline) install(c *Command) {
 	for i := range c.Installs {
 		in := &c.Installs[i]
 		in.Version.TS = c.timestampOf(i)
-		if in.Forget {
-			s.Cache.Forget(in.Key)
+		if in.Large {
+			s.Cache.Replace(in.Key, &in.Version)
 			continue
 		}
 		if kv.IsOverflow(in.Key) { // never cached
@@ -296,6 +299,7 @@ func (s *Pipeline) install(c *Command) {
 		}
 		in.Replaces = s.Cache.Install(in.Key, &in.Version) || in.Replaces
 	}
+	s.updateRanges(c)
 	s.countWrites(c)
 	s.countBulkWrites(c)
 	s.deadSpans.fill(c)

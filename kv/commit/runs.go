@@ -31,8 +31,8 @@ func (s *Pipeline) recoverRuns() error {
 
 // IngestRun ingests the sstables of a run: a batch of uncommitted writes that a large transaction spills to the store.
 // The run's entry in the run map is made durable first, so that recovery can tell that the versions are uncommitted.
-// Afterwards the run's keys, which the function keys yields, are evicted from the row cache.
-func (s *Pipeline) IngestRun(ctx context.Context, e mvcc.RunEntry, files []*store.Run, keys func(func(key []byte) bool)) error {
+// Afterwards the caller must evict or stage the run's keys in the row cache.
+func (s *Pipeline) IngestRun(ctx context.Context, e mvcc.RunEntry, files []*store.Run) error {
 	if err := s.Store.Update(func(b *pebble.Batch) error { return b.Set(mvcc.RunKey(e.First), e.Encode(), nil) }); err != nil {
 		return err
 	}
@@ -41,16 +41,8 @@ func (s *Pipeline) IngestRun(ctx context.Context, e mvcc.RunEntry, files []*stor
 	}
 	s.Runs.Update(e)
 	s.loading.RLock()
-	err := s.Store.IngestRuns(ctx, files)
-	s.loading.RUnlock()
-	if err != nil {
-		return err
-	}
-	keys(func(key []byte) bool {
-		s.Cache.Forget(key)
-		return true
-	})
-	return nil
+	defer s.loading.RUnlock()
+	return s.Store.IngestRuns(ctx, files)
 }
 
 // AbandonRun marks a run of spilled writes as aborted after it could not be written. A run without spans never reached

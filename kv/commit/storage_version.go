@@ -11,21 +11,26 @@ func (s *Pipeline) StorageVersion(id kv.StorageID) kv.Timestamp {
 	return kv.Timestamp(s.writes[id%writeCounters].Load())
 }
 
-// countBulkWrites raises StorageVersion for the changes that a command does not list key by key: storages that it
-// drops, creates (and may have bulk loaded), or has spilled writes to.
+// countBulkWrites raises StorageVersion for the changes that a command does not list key by key.
 func (s *Pipeline) countBulkWrites(c *Command) {
+	c.eachBulkWrite(func(first, last kv.StorageID) { s.raiseVersions(first, last, c.TS) })
+}
+
+// eachBulkWrite calls fn for the ranges of storages that a command drops, creates (and may have bulk loaded), or has spilled
+// writes to.
+func (c *Command) eachBulkWrite(fn func(first, last kv.StorageID)) {
 	for _, id := range c.Created {
-		s.raiseVersions(id, id, c.TS)
+		fn(id, id)
 	}
 	for _, id := range c.Dropped {
-		s.raiseVersion(id, c.TS)
+		fn(id, id)
 	}
 	for _, run := range c.Runs {
 		if len(run.Spans) == 0 {
-			s.raiseVersions(0, writeCounters, c.TS)
+			fn(0, ^kv.StorageID(0))
 		}
 		for _, span := range run.Spans {
-			s.raiseVersions(kv.StorageOf(span.Start), kv.StorageOf(span.End), c.TS)
+			fn(kv.StorageOf(span.Start), kv.StorageOf(span.End))
 		}
 	}
 }

@@ -88,7 +88,7 @@ func (d *txnRecord) run(ctx context.Context, db kv.DB, tx kv.Txn, r *rand.Rand) 
 		switch {
 		case r.IntN(4) == 0: // a scan reads both present and absent keys
 			from, to := r.IntN(registers), registers
-			scan := view.Scan(kv.Span{Start: register(from), End: register(to)}, kv.ScanOptions{Reverse: r.IntN(2) == 0})
+			scan := view.Scan(kv.Span{Start: register(from), End: register(to)}, kv.ScanOptions{Reverse: r.IntN(2) == 0, Cached: true})
 			found := map[int][]byte{}
 			var b kv.Batch
 			for {

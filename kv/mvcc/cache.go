@@ -28,8 +28,8 @@ type Version struct {
 //
 // Invariants:
 //
-//	R1  A chain begins with the key's newest applied version, and has no gaps. Its end says whether older
-//	    versions are unknown, or whether no view can need any.
+//	R1  A chain begins with the key's newest applied version, or is staged, and has no gaps. Its end says
+//	    whether older versions are unknown, or whether no view can need any.
 //	R2  A fill is installed only if no commit has entered the shard since before the fill read the store.
 //	R3  The key and value of a record are never overwritten, so the results of Get stay valid.
 //	R4  A storage is marked before any of its keys is read for a fill. Commits to an unmarked storage bypass
@@ -47,6 +47,7 @@ const (
 	maxCached     = 128 << 10 // longer values are not cached
 	firstChunk    = 1 << 10
 	lastChunk     = 256 << 10
+	minSlots      = 16
 	maxWalk       = 64 // the most versions of one key that Garbage searches
 )
 
@@ -278,7 +279,9 @@ func (s *cacheShard) visible(place uint64, snap kv.Timestamp) (v Version, found,
 			break
 		}
 		r := s.record(place)
-		if recordTS(r) <= snap {
+		if recordFlags(r)&staged != 0 {
+			break
+		} else if recordTS(r) <= snap {
 			return recordVersion(r), recordFlags(r)&absent == 0, true
 		}
 		place = recordOlder(r)
@@ -292,7 +295,7 @@ func (c *Cache) Has(key []byte) bool {
 	s.RLock()
 	defer s.RUnlock()
 	_, place := s.find(key, hash)
-	return place != 0
+	return place != 0 && recordFlags(s.record(place))&staged == 0
 }
 
 // Begin is called on a cache miss, before the key is read from the store. It counts the miss, and returns the commit
@@ -444,7 +447,7 @@ func (s *cacheShard) put(hash uint64, i int, old, place, usage uint64) {
 		usage = s.slots[i] &^ (tagMask | placeMask)
 	} else {
 		if s.keys++; s.keys*4 > len(s.slots)*3 {
-			s.grow()
+			s.rehash(max(minSlots, 2*len(s.slots)))
 			i = s.free(short(hash))
 		}
 		s.hashes[i] = short(hash)
@@ -462,9 +465,9 @@ func (s *cacheShard) free(hash uint32) int {
 	return i
 }
 
-func (s *cacheShard) grow() {
+// rehash moves the keys to a hash table of n slots, which is a power of two.
+func (s *cacheShard) rehash(n int) {
 	slots, hashes := s.slots, s.hashes
-	n := max(16, 2*len(slots))
 	s.slots, s.hashes = make([]uint64, n), make([]uint32, n)
 	for i, slot := range slots {
 		if slot != 0 {
@@ -512,7 +515,9 @@ func (c *Cache) Install(key []byte, v *Version) (replaces bool) {
 		r := s.record(place)
 		if recordFlags(r)&absent != 0 {
 			place = endComplete
-		} else if replaces = true; recordTS(r) >= v.TS { // a concurrent read has already cached v
+		} else if replaces = true; recordFlags(r)&staged != 0 {
+			place = endUnknown
+		} else if recordTS(r) >= v.TS { // a concurrent read has already cached v
 			return v.Flags&Deleted != 0 || recordOlder(r) != endComplete
 		}
 	} else if v.Flags&First != 0 {
@@ -578,20 +583,8 @@ func (c *Cache) Garbage(dst []Stored, key []byte, safe kv.Timestamp, retention *
 	return dst, place == endComplete
 }
 
-// Forget evicts a key after a write that bypassed the cache. It also keeps reads that are in progress from caching the
-// key's old value.
-func (c *Cache) Forget(key []byte) {
-	if !c.Marked(key) {
-		return
-	}
-	s, hash := c.shard(key)
-	s.Lock()
-	defer s.Unlock()
-	s.commits++
-	if i, place := s.find(key, hash); place != 0 {
-		s.remove(i)
-	}
-}
+// Forget evicts a key after a write that bypassed the cache.
+func (c *Cache) Forget(key []byte) { c.replace(key, &Version{Flags: Deleted}) }
 
 // Counts returns hits and misses.
 func (c *Cache) Counts() (hits, misses int64) {

@@ -57,8 +57,9 @@ func (c *Cache) Options() CacheOptions {
 func (s *cacheShard) configure(o CacheOptions, limit int) {
 	s.Lock()
 	defer s.Unlock()
-	repin := limit < s.limit || !slices.Equal(o.Pinned, s.options.Pinned)
-	if o.Policy != s.options.Policy || limit < s.limit {
+	shrinks := limit < s.limit
+	repin := shrinks || !slices.Equal(o.Pinned, s.options.Pinned)
+	if o.Policy != s.options.Policy || shrinks {
 		s.ghosts, s.sketch = nil, evict.Sketch{}
 	}
 	s.options, s.limit, s.maxUses = o, limit, maxUses(o.Policy)
@@ -71,6 +72,9 @@ func (s *cacheShard) configure(o CacheOptions, limit int) {
 	for n := (int(s.maxUses) + 2) * (s.size/s.chunkSize() + chunksPerShard); n > 0 && s.full(); n-- {
 		s.sweep(s.victimLog(), (*cacheShard).byPolicy)
 		s.yield()
+	}
+	if n := max(minSlots, 2<<bits.Len(uint(s.keys))); shrinks && n < len(s.slots) {
+		s.rehash(n)
 	}
 }
 

@@ -28,10 +28,8 @@ type base interface {
 	Passed() int
 	UpdateMeter()
 	Close() error
-	setContext(context.Context)
+	SetContext(context.Context)
 }
-
-func (i *Iter) setContext(ctx context.Context) { i.Context = ctx }
 
 // openBase opens an iterator over the rows that a span inherits, from a fork's parent or from a compressed storage's
 // segments. It also returns the storage id with which the iterator's keys begin.
@@ -182,7 +180,7 @@ func (i *Iter) advance() (err error) {
 		o.own.read, o.own.key, o.own.row = true, i.key, i.row
 	}
 	if !o.inherited.read {
-		o.parent.setContext(i.Context)
+		o.parent.SetContext(i.ctx)
 		if o.inherited.ok, err = o.parent.Next(); err != nil {
 			return err
 		}
@@ -227,7 +225,7 @@ func (i *Iter) fillMerged(b *kv.Batch, limit int) (end bool, err error) {
 		if o.own.read && !o.own.ok && !o.inherited.read {
 			first := len(b.Keys)
 			rows := b.Len()
-			o.parent.setContext(i.Context)
+			o.parent.SetContext(i.ctx)
 			end, err = o.parent.Fill(b, limit)
 			for _, next := range b.KeyEnds[rows:] {
 				binary.BigEndian.PutUint32(b.Keys[first:], uint32(i.storage))

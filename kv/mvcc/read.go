@@ -337,15 +337,14 @@ type Iter struct {
 	key    []byte
 	row    Found
 	newest kv.Timestamp // the newest commit among the rows read so far
-	TooNew int          // versions that a forward scan has skipped as newer than the snapshot
+	tooNew int          // versions that a forward scan has skipped as newer than the snapshot
 
 	since      kv.Timestamp // if not 0, only rows changed or deleted after it are returned
 	tombstones bool         // nextOwn returns tombstones too
 	overlay    *overlay     // merges in the inherited rows; nil if there are none, or since is set
 	compressed bool         // the storage is compressed, so the bounds must exclude the keys of its segments
 
-	// Context, if not nil, can cancel a move that passes many dead versions.
-	Context context.Context
+	ctx     context.Context // or nil
 	moves   int
 	metered metered
 	storage kv.StorageID
@@ -354,12 +353,12 @@ type Iter struct {
 // cancelCheckKeys is the number of keys between two checks of the context.
 const cancelCheckKeys = 1 << 12
 
-// canceled returns the error of i.Context. To stay cheap, it checks the context only once in cancelCheckKeys calls.
+// canceled returns the error of i.ctx. To stay cheap, it checks the context only once in cancelCheckKeys calls.
 func (i *Iter) canceled() error {
-	if i.moves++; i.moves%cancelCheckKeys != 0 || i.Context == nil {
+	if i.moves++; i.moves%cancelCheckKeys != 0 || i.ctx == nil {
 		return nil
 	}
-	return i.Context.Err()
+	return i.ctx.Err()
 }
 
 // Passed returns how many entries of the store the iterator has passed, dead ones included.
@@ -369,6 +368,12 @@ func (i *Iter) Passed() int {
 	}
 	return steps(i.it)
 }
+
+// TooNew returns how many versions a forward scan has skipped as newer than the snapshot.
+func (i *Iter) TooNew() int { return i.tooNew }
+
+// SetContext sets a context that can cancel a move that passes many dead versions.
+func (i *Iter) SetContext(ctx context.Context) { i.ctx = ctx }
 
 // Reached returns the iterator's current key, or nil at an end.
 func (i *Iter) Reached() []byte {
@@ -496,7 +501,7 @@ func (i *Iter) nextOwn() (bool, error) {
 		}
 		if !seen || (!own && at > i.vis.Snapshot) {
 			if seen {
-				i.TooNew++
+				i.tooNew++
 			}
 			ok = i.older(full, ts)
 			continue

@@ -158,4 +158,4 @@ func (i *segmentIter) Row() ([]byte, *Found)    { return i.key, &i.row }
 func (i *segmentIter) Passed() int              { return i.passed }
 func (*segmentIter) UpdateMeter()               {}
 func (*segmentIter) Close() error               { return nil }
-func (*segmentIter) setContext(context.Context) {}
+func (*segmentIter) SetContext(context.Context) {}

@@ -24,6 +24,8 @@ const (
 	// unresolved, it is the commit timestamp, so the cache cannot reconstruct the version's key in the store.
 	provisional Flags = 1 << 5
 	unresolved  Flags = 1 << 7
+	// staged exists only in the row cache too, and marks such a version before its commit (see Cache.Stage).
+	staged Flags = 1 << 3
 )
 
 // AppendValue appends the stored form of a version's value: a byte of flags, then the payload.

@@ -204,6 +204,7 @@ func (d *DirectView) ReadOverflow(key []byte, use func([]byte) error) (found boo
 
 // Scan implements kv.View.
 func (d *DirectView) Scan(span kv.Span, opts kv.ScanOptions) kv.Scanner {
+	opts.Cached = false // the range cache serves only the node's own store
 	return &directScanner{d: d, span: kv.Span{Start: bytes.Clone(span.Start), End: bytes.Clone(span.End)}, options: opts}
 }
 

@@ -158,6 +158,14 @@ func (t *Txn) TransferPredicateLocks(from, to []kv.StorageID) {
 	}
 }
 
+// RowCacheBytes implements kv.RowCacher for the meta group.
+func (t *Txn) RowCacheBytes() int64 {
+	if local, ok := kv.As[kv.RowCacher](t.Txn); ok {
+		return local.RowCacheBytes()
+	}
+	return 0
+}
+
 // SkipKeyFilters switches off the Bloom filters of unique keys in the meta group.
 func (t *Txn) SkipKeyFilters() {
 	if local, ok := kv.As[interface{ SkipKeyFilters() }](t.Txn); ok {

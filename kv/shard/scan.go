@@ -53,6 +53,7 @@ type input struct {
 }
 
 func (t *Txn) newScanner(v *view, span kv.Span, opts kv.ScanOptions) *scanner {
+	opts.Cached = false // the range cache serves only the node's own store
 	return &scanner{t: t, view: v, span: kv.Span{Start: bytes.Clone(span.Start), End: bytes.Clone(span.End)}, options: opts}
 }
 

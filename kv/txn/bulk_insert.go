@@ -251,15 +251,15 @@ func (b *bulkInsert) writeRun() (err error) {
 	r.entry.Spans = coalesce(r.spans)
 	t.gap.reset()
 	t.prober.close()
-	var unread error
-	err = pipeline.IngestRun(b.ctx, r.entry, files, func(yield func([]byte) bool) {
-		for _, s := range b.storages {
-			if pipeline.Cached(s.id) {
-				unread = cmp.Or(unread, s.sorting.each(func(row *source) { yield(row.key) }))
-			}
+	if err = pipeline.IngestRun(b.ctx, r.entry, files); err != nil {
+		return err
+	}
+	for _, s := range b.storages {
+		if pipeline.Cached(s.id) {
+			err = cmp.Or(err, s.sorting.each(func(row *source) { pipeline.Cache.Forget(row.key) }))
 		}
-	})
-	if err = cmp.Or(err, unread); err == nil {
+	}
+	if err == nil {
 		t.addRun(r)
 		t.base++
 	}

@@ -61,6 +61,7 @@ func (t *txn) Commit(ctx context.Context) (kv.Timestamp, error) {
 	t.xid = 0 // applying the commit has already marked the XID as ended
 	t.s.depend(c.TS)
 	t.release(c.TS)
+	t.publishStaged(c)
 	err := t.awaitDurable(ctx, c)
 	pipeline.EndCreation(t.ids)
 	t.end(kv.Committed)
@@ -182,8 +183,8 @@ func (t *txn) build(c *commit.Command) error {
 }
 
 // addVersion adds the buffered write o to the commit's batch as a new row version. A small commit also updates the row
-// cache, and deletes the key's obsolete versions that the cache knows of. A large one evicts the key from the cache
-// instead, and records it in left for later garbage collection.
+// cache, and deletes the key's obsolete versions that the cache knows of. A large one only replaces what is
+// cached, and records the key in left for later garbage collection.
 func (t *txn) addVersion(c *commit.Command, o *op, large bool, left *dirtyTracker) error {
 	pipeline, b := t.s.db.pipeline, c.Batch
 	key, payload := t.buf.key(o.node), t.buf.value(o)
@@ -196,7 +197,7 @@ func (t *txn) addVersion(c *commit.Command, o *op, large bool, left *dirtyTracke
 	c.Patch = append(c.Patch, b.Len()-len(d.Value)-uvarintLen(len(d.Value)))
 	if large {
 		left.add(key, o.flags)
-		c.Installs = append(c.Installs, commit.Install{Key: key, Forget: true})
+		c.Installs = append(c.Installs, commit.Install{Key: key, Version: mvcc.Version{Flags: o.flags, Value: payload}, Large: true})
 		return nil
 	}
 	c.Installs = append(c.Installs, commit.Install{Key: key, Version: mvcc.Version{Flags: o.flags, Value: payload}})

@@ -174,10 +174,14 @@ func (v *pinnedView) GetEach(ctx context.Context, keys [][]byte, found func(key,
 
 func (v *pinnedView) Scan(span kv.Span, opts kv.ScanOptions) kv.Scanner {
 	s := &scanner{t: v.t, span: span, opts: opts, snap: v.at}
+	var it *mvcc.Iter
 	if reader, vis := &v.t.db().pipeline.Reader, (mvcc.Visibility{Snapshot: v.at}); opts.Since != 0 {
-		s.it, s.err = reader.Since(span, vis, opts.Since)
+		it, s.err = reader.Since(span, vis, opts.Since)
 	} else {
-		s.it, s.err = reader.NewIter(span, vis, opts.Reverse)
+		it, s.err = reader.NewIter(span, vis, opts.Reverse)
+	}
+	if s.err == nil {
+		s.it = it
 	}
 	return s
 }

@@ -141,7 +141,7 @@ func (m *forkModel) checkRows(view kv.View, id kv.StorageID, want rowSet) {
 			expected = append(expected, string(kvtest.Key(id, name))+want[name])
 		}
 	}
-	opts := kv.ScanOptions{Reverse: m.r.IntN(3) == 0, Versions: m.r.IntN(4) == 0}
+	opts := kv.ScanOptions{Reverse: m.r.IntN(3) == 0, Versions: m.r.IntN(4) == 0, Cached: true}
 	scan := view.Scan(kv.Span{Start: kvtest.Key(id, from), End: kvtest.Key(id, to)}, opts)
 	defer scan.Close()
 	for b := new(kv.Batch); ; {
@@ -280,4 +280,15 @@ func TestPinKeepsOnlyItsVersions(t *testing.T) {
 	sure(tx.Forks().Unpin(t.Context(), pin))
 	must(tx.Commit(t.Context()))
 	eventually(t, "the versions are collected", func() bool { return versions(t, db, id) == 0 })
+}
+
+func TestPinnedScanOfStoppedStore(t *testing.T) {
+	f := newBulkFixture(t)
+	pinned := &pinnedView{t: f.begin(), at: 1}
+	f.db.store.Stop()
+	scan := pinned.Scan(bulkRows.Span(), kv.ScanOptions{})
+	defer scan.Close()
+	if err := scan.Next(t.Context(), new(kv.Batch), 1); !errors.Is(err, kv.ErrClosed) {
+		t.Errorf("the scan returned %v", err)
+	}
 }

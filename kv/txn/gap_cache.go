@@ -104,6 +104,18 @@ func (b *buffer) cut(end, from []byte) []byte {
 	return end
 }
 
+// absentFromRange reports whether the range cache shows that key has no version that any snapshot could see. If it has none
+// at all, key becomes the gap, so that its write leaves garbage collection nothing to look for.
+func (t *txn) absentFromRange(key []byte) bool {
+	pipeline, g := t.db().pipeline, &t.gap
+	writes := pipeline.Written(key)
+	absent, floor := pipeline.Ranges.Absent(key)
+	if absent && floor == 0 {
+		g.start, g.end, g.writes = append(g.start[:0], key...), append(append(g.end[:0], key...), 0), writes
+	}
+	return absent && floor <= pipeline.Slots.Safe()
+}
+
 // latestStored returns the newest version of a key in the store, ignoring the transaction's write buffer.
 func (t *txn) latestStored(key []byte) (l kv.Latest, err error) {
 	if t.gap.has(t, key) {
@@ -118,6 +130,9 @@ func (t *txn) latestStored(key []byte) (l kv.Latest, err error) {
 		return l, t.gap.missed(t, key)
 	}
 	filtered := committedOnly && !t.prober.unfiltered
+	if filtered && t.absentFromRange(key) {
+		return l, nil
+	}
 	if filtered && t.db().pipeline.Lacks(key) {
 		return l, t.prober.count(t, key)
 	}
@@ -139,7 +154,7 @@ func (t *txn) latestStored(key []byte) (l kv.Latest, err error) {
 	}
 	if !f.OK {
 		if t.prober.streak++; committedOnly {
-			t.db().pipeline.NoteAbsent(key)
+			t.db().pipeline.NoteAbsent(key, filtered && t.pinned > 0)
 		}
 		return l, t.gap.missed(t, key)
 	}

@@ -20,6 +20,12 @@ func (db *DB) Usage() Usage {
 // CacheUsage is the state of a cache.
 type CacheUsage = commit.CacheUsage
 
+// RowCacheUsage returns the state of the row cache.
+func (db *DB) RowCacheUsage() CacheUsage { return db.pipeline.RowCacheUsage() }
+
+// RangeCache returns the state of the range cache.
+func (db *DB) RangeCache() CacheUsage { return db.pipeline.Ranges.Usage() }
+
 // Caches returns the state of the block cache and the row cache.
 func (db *DB) Caches() (blocks, rows CacheUsage) {
 	m := db.store.Metrics().BlockCache

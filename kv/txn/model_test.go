@@ -189,7 +189,7 @@ func playBoth(t *testing.T, r *rand.Rand, dbs [2]kv.DB, steps int) {
 			}
 			v, sp, rev := a.views[r.IntN(len(a.views))], span(), r.IntN(2) == 0
 			both(fmt.Sprintf("%d scan %q %v", n, sp, rev), func(i int) string {
-				sc := v[i].Scan(sp, kv.ScanOptions{Reverse: rev})
+				sc := v[i].Scan(sp, kv.ScanOptions{Reverse: rev, Cached: true})
 				defer sc.Close()
 				return read(sc, 100)
 			})

@@ -7,6 +7,7 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/lock"
 	"datapunk/kv/mvcc"
+	"datapunk/kv/rangecache"
 )
 
 // scanner implements kv.Scanner by merging the transaction's write buffer with an iterator over the store. If the
@@ -19,7 +20,7 @@ type scanner struct {
 	snap    kv.Timestamp
 	command uint32
 	pin     *view
-	it      *mvcc.Iter
+	it      rowIter
 	err     error
 	done    bool
 	serial  *lock.Serial // takes the predicate locks, or is nil
@@ -41,6 +42,22 @@ type scanner struct {
 	skip  skipState
 }
 
+// rowIter iterates over the rows of the store: an mvcc.Iter, or a rangecache.Iter.
+type rowIter interface {
+	SetContext(context.Context)
+	Next() (bool, error)
+	Row() (key []byte, row *mvcc.Found)
+	Fill(b *kv.Batch, limit int) (end bool, err error)
+	CanMove(kv.Span) bool
+	Again(kv.Span)
+	Reached() []byte
+	Newest() kv.Timestamp
+	Passed() int
+	TooNew() int
+	UpdateMeter()
+	Close() error
+}
+
 func newScanner(t *txn, span kv.Span, opts kv.ScanOptions, snap kv.Timestamp, command uint32) *scanner {
 	s := &scanner{t: t, span: span, opts: opts, snap: snap, command: command}
 	if s.err = t.awaitSpill(); s.err == nil {
@@ -50,18 +67,39 @@ func newScanner(t *txn, span kv.Span, opts kv.ScanOptions, snap kv.Timestamp, co
 	return s
 }
 
+// open opens the iterator, after the last key that the scan has consumed.
 func (s *scanner) open() (err error) {
 	vis := mvcc.Visibility{Snapshot: s.snap, Command: s.command}
 	if s.runs = len(s.t.runs); s.runs > 0 {
 		vis.Owner = s.t.owner()
 	}
 	span := s.firstPart()
-	if s.opts.Since != 0 {
-		s.it, err = s.t.reader().Since(span, vis, s.opts.Since)
-	} else {
-		s.it, err = s.t.reader().NewIter(span, vis, s.opts.Reverse)
+	var it *mvcc.Iter
+	switch db := s.t.db(); {
+	case s.opts.Since != 0:
+		it, err = s.t.reader().Since(span, vis, s.opts.Since)
+	case s.usesRangeCache():
+		cached := new(rangecache.Iter)
+		cached.Open(&db.pipeline.Ranges, s.t.reader(), span, s.snap, min(s.snap, db.Visible()), s.opts.Reverse)
+		s.it = cached
+		return nil
+	default:
+		it, err = s.t.reader().NewIter(span, vis, s.opts.Reverse)
 	}
-	return err
+	if s.it = nil; err != nil {
+		return err
+	}
+	if s.it = it; s.began {
+		it.SeekAfter(s.last)
+	}
+	return nil
+}
+
+// usesRangeCache reports whether the scan may read the range cache. That has neither the transaction's spilled writes, nor
+// one state of all pages for a LatestScan.
+func (s *scanner) usesRangeCache() bool {
+	return s.opts.Cached && !s.opts.Versions && s.command != noLimit && s.runs == 0 && len(s.t.loads) == 0 && !s.began &&
+		s.t.db().pipeline.CachesRange(s.span)
 }
 
 func (s *scanner) Next(ctx context.Context, batch *kv.Batch, limit int) error {
@@ -72,7 +110,7 @@ func (s *scanner) Next(ctx context.Context, batch *kv.Batch, limit int) error {
 	if s.err != nil || s.done {
 		return s.err
 	}
-	s.it.Context = ctx
+	s.it.SetContext(ctx)
 	if s.merge {
 		s.err = s.fillMerged(batch, limit)
 	} else {
@@ -232,9 +270,6 @@ func (s *scanner) fillMerged(batch *kv.Batch, limit int) error {
 			return err
 		}
 		s.row, s.end = false, false
-		if s.began {
-			s.it.SeekAfter(s.last)
-		}
 	}
 	// A LatestScan also sees keys written since the last batch, so the buffer is searched again.
 	s.seekBuffer()
@@ -315,7 +350,7 @@ const manyDead = 1 << 12
 
 // dead returns how many dead entries, such as obsolete versions and tombstones, the scan has stepped over: all entries
 // passed, except the rows returned and the versions too new for the snapshot.
-func (s *scanner) dead() int { return s.it.Passed() - s.rows - s.it.TooNew }
+func (s *scanner) dead() int { return s.it.Passed() - s.rows - s.it.TooNew() }
 
 // reportDead queues the scanned span for garbage collection if it had many dead entries.
 func (s *scanner) reportDead() {

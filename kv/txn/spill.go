@@ -36,6 +36,7 @@ type run struct {
 	// extraWrites is nonzero for the run of a bulk insert, whose rows all share one timestamp. It is the number of rows
 	// minus 1, so that the transaction's writes can still be counted.
 	extraWrites int
+	staged      []mvcc.Staged // its versions in the row cache
 }
 
 // inRuns reports whether the transaction may have spilled a write of key to the store. It takes constant time if key is
@@ -97,17 +98,21 @@ func (r *run) rollbackTo(position int, c *commit.RunChanges) (left bool) {
 // spiller writes a full write buffer to sstables (a run) in the background, while the transaction continues with a
 // second buffer. Point reads search both buffers. Scans, rollbacks and the commit first call awaitSpill.
 type spiller struct {
-	done     sync.WaitGroup
-	db       *DB
-	buf      buffer
-	base     int // the index of buf's first write among all of the transaction's writes
-	owner    uint64
-	existing []kv.StorageID
-	run      run
-	err      error
+	done      sync.WaitGroup
+	db        *DB
+	buf       buffer
+	base      int // the index of buf's first write among all of the transaction's writes
+	owner     uint64
+	existing  []kv.StorageID
+	maxStaged int // bounds len(run.staged)
+	run       run
+	err       error
 	// unwanted cancels the spill. It is set when the transaction rolls back all of the writes in buf.
 	unwanted atomic.Bool
 }
+
+// stagedBytes is the size of an mvcc.Staged.
+const stagedBytes = 16
 
 var errUnwanted = errors.New("kv: the run is not wanted any more")
 
@@ -123,6 +128,10 @@ func (t *txn) spill() error {
 	p := &t.spiller
 	p.db, p.base, p.owner, p.err = t.db(), t.base, t.owner(), nil
 	p.existing = append(p.existing[:0], t.existing...)
+	p.maxStaged = t.db().opts.MaxBuffer / stagedBytes // the lists of all runs may take as much memory as one buffer
+	for i := range t.runs {
+		p.maxStaged -= len(t.runs[i].staged)
+	}
 	t.buf, p.buf = p.buf, t.buf
 	t.base += len(p.buf.ops)
 	t.buf.hashed |= p.buf.hashed // the same storages will probably be searched again
@@ -277,23 +286,41 @@ func (p *spiller) write() error {
 		for i := range p.run.dirty {
 			p.run.dirty[i].From, p.run.dirty[i].To = entry.First, entry.Last
 		}
-		err = pipeline.IngestRun(p.db.life, entry, files, p.cachedKeys)
+		err = pipeline.IngestRun(p.db.life, entry, files)
 	}
 	if err != nil {
 		abandonRuns(files)
 		pipeline.AbandonRun(entry)
+		return err
 	}
-	return err
+	p.stage()
+	return nil
 }
 
-// cachedKeys yields the buffer's keys, unless the row cache has none of their storages.
-func (p *spiller) cachedKeys(yield func([]byte) bool) {
-	if !slices.ContainsFunc(p.run.spans, func(s kv.Span) bool { return p.db.pipeline.Cached(kv.StorageOf(s.Start)) }) {
+// stage replaces the cached rows that the spilled buffer has changed, so that they are still cached after the commit.
+func (p *spiller) stage() {
+	buf, pipeline := &p.buf, p.db.pipeline
+	if !slices.ContainsFunc(p.run.spans, func(s kv.Span) bool { return pipeline.Cached(kv.StorageOf(s.Start)) }) {
 		return
 	}
-	for n := range int32(len(p.buf.nodes)) { // unsorted, which reads memory sequentially
-		if !yield(p.buf.key(n)) {
-			return
+	for i := range buf.ops { // in the order of writing, so a key's last version stays
+		o := &buf.ops[i]
+		key, v := buf.key(o.node), mvcc.Version{TS: p.run.entry.First + kv.Timestamp(i), Flags: o.flags, Value: buf.value(o)}
+		if len(p.run.staged) >= p.maxStaged {
+			pipeline.Cache.Forget(key)
+		} else if staged, ok := pipeline.Cache.Stage(key, v); ok {
+			p.run.staged = append(p.run.staged, staged)
+		}
+	}
+}
+
+// publishStaged lets reads find the spilled versions in the row cache, once their commit c is applied.
+func (t *txn) publishStaged(c *commit.Command) {
+	for i := range t.runs {
+		for _, v := range t.runs[i].staged {
+			if v.TS <= c.Runs[i].Last { // later ones were rolled back
+				t.db().pipeline.Cache.Publish(v, c.Runs[i].Commit)
+			}
 		}
 	}
 }

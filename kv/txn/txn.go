@@ -543,6 +543,7 @@ func (t *txn) end(f kv.Fate) {
 	t.seen.Store(0)
 	t.locksRows.Store(false)
 	clear(t.events)
+	clear(t.runs)
 	t.events, t.runs, t.fresh, t.existing = t.events[:0], t.runs[:0], nil, t.existing[:0]
 	for _, s := range t.sorters {
 		s.Close()

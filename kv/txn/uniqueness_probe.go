@@ -24,7 +24,7 @@ type prober struct {
 	unfiltered bool // see SkipKeyFilters
 }
 
-// SkipKeyFilters makes the rest of the transaction neither use nor build the filters of commit.Pipeline.Lacks.
+// SkipKeyFilters makes the rest of the transaction prove keys new neither by commit.Pipeline.Lacks nor by the range cache.
 func (t *txn) SkipKeyFilters() { t.prober.unfiltered = true }
 
 // lacks reports whether the store certainly has no version of a key. It may return false negatives.

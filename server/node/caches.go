@@ -51,11 +51,15 @@ func (m monitor) Caches() []engine.CacheStats {
 	blocks.Capacity += growth
 	row := storeCache("row", string(m.RowCache().Options().Policy), rows)
 	row.Evictions, row.Pinned = &rows.Evictions, &rows.PinnedBytes
+	pages := m.s.db.RangeCache()
+	ranges := storeCache("range", "clock", pages)
+	ranges.Evictions = &pages.Evictions
 	hits, misses := m.s.engine.PlanCacheCounts()
 	r := m.s.engine.Results.Stats()
 	return append([]engine.CacheStats{
 		storeCache("block", "clockpro", blocks),
 		row,
+		ranges,
 		{Name: "plan", Hits: hits, Misses: misses},
 		{Name: "result", Policy: new(string(r.Policy)), Hits: r.Hits, Misses: r.Misses, Entries: &r.Entries, Bytes: &r.Bytes,
 			Capacity: &r.Capacity, Evictions: &r.Evictions, Invalidations: &r.Invalidations, Bypasses: &r.Bypasses,

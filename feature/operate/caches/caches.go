@@ -22,9 +22,9 @@ func peerColumns(p *engine.PeerStats) ext.Row {
 var view = ext.View{OID: 15360, Name: "cache_stats", Grantee: ext.ReadAllStats, Rows: rows,
 	Comment: "The caches of this node, with counters since its store was opened. A value that a cache does not track is null.",
 	Columns: []ext.Column{
-		{Name: "cache", Type: types.Text, Comment: "block, row, plan, result or tablespace."},
+		{Name: "cache", Type: types.Text, Comment: "block, row, range, plan, result or tablespace."},
 		{Name: "policy", Type: types.Text, Comment: "The eviction policy."},
-		{Name: "entries", Type: types.Int8, Comment: "Cached blocks, keys or results."},
+		{Name: "entries", Type: types.Int8, Comment: "Cached blocks, keys, pages or results."},
 		{Name: "bytes", Type: types.Int8, Comment: "Their size."},
 		{Name: "capacity_bytes", Type: types.Int8, Comment: "The size at which eviction begins."},
 		{Name: "hits", Type: types.Int8, Comment: "Lookups that the cache answered."},

@@ -265,7 +265,7 @@ func testLimitsAndStatistics(t *testing.T) {
 		n.Run(fmt.Sprintf("SELECT repeat(s, 2000) FROM t WHERE id = 1 AND v < %d", 2000+i))
 	}
 	n.Want(stats("policy, entries, bytes > 200000, capacity_bytes < 64 << 20"), "s3fifo|100|t|t")
-	n.Want("SELECT cache FROM datapunk.cache_stats WHERE hits >= 90 AND cache <> 'block'", "row", "plan")
+	n.Want("SELECT cache FROM datapunk.cache_stats WHERE hits >= 90 AND cache NOT IN ('block', 'range')", "row", "plan")
 	set("cache_policy = tinylfu")
 	set("result_cache_size = '64kB'")
 	n.Await(stats("policy, entries + evictions, bytes BETWEEN 60000 AND 65536"), "tinylfu|100|t")

@@ -35,6 +35,8 @@ type Controller struct {
 
 	mu      sync.Mutex
 	closed  bool
+	rows    *rowCache
+	fixed   bool   // a setting gives the size of the row cache, which then borrows nothing
 	resized int64  // by how much Defaults.Blocks has changed
 	growth  Sizes  // relative to Defaults; may be negative
 	version uint64 // of the catalog that pinned is from
@@ -46,8 +48,10 @@ const (
 	followTimeout      = 30 * time.Second
 )
 
-// borrowed returns the memory that a growth takes. Shrinking one cache does not pay for the other: only rows are in Go's heap.
-func (growth Sizes) borrowed() int64 { return max(growth.Rows, 0) + max(growth.Blocks, 0) }
+// borrowed returns the memory that a growth by settings reserves. Shrinking one cache does not pay for the other: only rows are in Go's heap.
+func (growth Sizes) borrowed() int64 {
+	return max(growth.Rows+growth.Rows/txn.RangeCacheShare, 0) + max(growth.Blocks, 0)
+}
 
 // Growth returns by how much the block cache differs from its initial size, and what both caches have borrowed from statements.
 func (c *Controller) Growth() (blocks, borrowed int64) {
@@ -75,13 +79,26 @@ func (c *Controller) Apply() {
 		return
 	}
 	settings := ReadSettings(c.Settings)
+	if c.rows == nil {
+		c.rows = newRowCache(c.DB, c.Memory)
+	}
+	if c.fixed = settings.Rows.Capacity > 0; c.fixed {
+		c.rows.loan.Shrink(0)
+	}
 	c.resize(settings)
 	if version := c.Catalog.Version(); c.pinned == nil || version != c.version {
 		c.version, c.pinned = version, c.pinnedStorages()
 	}
 	settings.Rows.Capacity = max(c.Defaults.Rows+c.growth.Rows, minRows)
-	if old := c.DB.RowCache().Options(); old.Options != settings.Rows || !slices.Equal(old.Pinned, c.pinned) {
-		c.DB.RowCache().Configure(mvcc.CacheOptions{Options: settings.Rows, Pinned: c.pinned})
+	c.rows.configure(mvcc.CacheOptions{Options: settings.Rows, Pinned: c.pinned})
+}
+
+// borrow lets the row cache grow into the memory that statements do not use.
+func (c *Controller) borrow() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.closed && !c.fixed {
+		c.rows.borrow()
 	}
 }
 
@@ -90,7 +107,7 @@ func (c *Controller) resize(settings Settings) {
 	var growth Sizes
 	spare := c.Memory.Limit() / 2
 	if settings.Rows.Capacity > 0 {
-		growth.Rows = min(max(settings.Rows.Capacity, minRows)-c.Defaults.Rows, spare)
+		growth.Rows = min(max(settings.Rows.Capacity, minRows)-c.Defaults.Rows, rowShare(spare))
 	}
 	if settings.BlockBytes > 0 {
 		growth.Blocks = min(max(settings.BlockBytes, minBlocks)-max(c.Defaults.Blocks, minBlocks), spare-growth.borrowed())
@@ -141,6 +158,7 @@ func (c *Controller) Run(ctx context.Context, leader Leader) {
 	for {
 		now, options := c.Clock.Now(), ReadSettings(c.Settings).Warming
 		c.Apply()
+		c.borrow()
 		c.DB.RowCache().Expire(now.Sub(last))
 		c.report(c.Warmer.Step(ctx, now, options))
 		if last = now; leader != nil {
@@ -159,6 +177,7 @@ func (c *Controller) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closed = true
+	c.rows.loan.Close()
 	c.report(c.Warmer.Close(c.Clock.Now()))
 }
 

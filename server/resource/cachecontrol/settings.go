@@ -30,7 +30,7 @@ var settings = []ext.Setting{
 	{Name: blockSizeSetting, Kind: "integer", Default: "0", Unit: "kB", Max: math.MaxInt32, Context: "sighup",
 		About: "The capacity of the block cache; 0 means a tenth of datapunk.memory."},
 	{Name: rowSizeSetting, Kind: "integer", Default: "0", Unit: "kB", Max: math.MaxInt32, Context: "sighup",
-		About: "The capacity of the row cache; 0 means a tenth of datapunk.memory."},
+		About: "The capacity of the row cache; 0 means a tenth of datapunk.memory, and what statements do not use."},
 	{Name: rowTTLSetting, Kind: "integer", Default: "0", Unit: "s", Max: math.MaxInt32, Context: "sighup",
 		About: "The age at which the policy ttl evicts a row; 0 means no limit."},
 	{Name: warmingSetting, Kind: "enum", Default: "restore", Options: []string{"off", "restore", "predictive"}, Context: "sighup",
