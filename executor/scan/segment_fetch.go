@@ -6,11 +6,13 @@ import (
 	"datapunk/index/column"
 	"datapunk/internal/optimization"
 	"datapunk/internal/threshold"
+	"datapunk/kv"
 	"datapunk/planner/plan"
 )
 
-// An index scan that finds many rows in few column segments takes their columns from there. That costs a small fraction
-// of a lookup for each row, and in a compressed table it expands only the columns that are needed.
+// An index scan that finds many rows in few column segments takes their columns from there. That costs a fraction of a
+// lookup in the store for each row, and in a compressed table it expands only the columns that are needed. But the search
+// for a primary key in a segment costs ten times as much as a hit in the row cache.
 
 // maxFetchFailures is how many batches in a row may be unsuitable before a scan stops trying.
 const maxFetchFailures = 2
@@ -75,12 +77,27 @@ func (f *rowFetcher) openSegments() {
 	case t == nil || len(t.Segments) == 0:
 		return
 	case t.Since == column.SinceCompression:
+	case t.Searched() && f.fitsRowCache(t):
+		return
 	case t.Stays(keyBytes + plan.Width(n.Out)):
 		f.segments.perSegment = threshold.MinFetchPerSegment
 	default:
 		return
 	}
 	f.segments.rows = column.NewFetch(t, f.env.View, f.table.Prefix)
+}
+
+// cachedRowOverhead is about what the row cache needs for a row besides its key and value.
+const cachedRowOverhead = 48
+
+// fitsRowCache estimates from one wanted row whether the row cache can hold the whole table.
+func (f *rowFetcher) fitsRowCache(t *column.Table) bool {
+	cache, ok := kv.As[kv.RowCacher](f.env.Txn)
+	if !ok || t.Rows() > threshold.MaxRowCacheFetchRows {
+		return false
+	}
+	row, _, _ := f.env.View.Get(f.env.Context, f.wanted[0]) // the fetch reports an error
+	return int64(t.Rows())*int64(len(f.wanted[0])+len(row)+cachedRowOverhead) <= cache.RowCacheBytes()
 }
 
 func (s *segmentFetch) close() {

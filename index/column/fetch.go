@@ -2,6 +2,7 @@ package column
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"slices"
@@ -54,6 +55,9 @@ func (f *Fetch) Find(ctx context.Context, keys [][]byte, columns, perSegment int
 		}
 		f.parts[part].positions, f.rows = append(f.parts[part].positions, int32(i)), append(f.rows, -1)
 	}
+	if !t.Numbered {
+		cmp.Or(t.base, t).searches.Add(int64(len(keys)))
+	}
 	var low, high []byte
 	for i := range f.parts {
 		p := &f.parts[i]
@@ -79,6 +83,9 @@ func (f *Fetch) Find(ctx context.Context, keys [][]byte, columns, perSegment int
 	}
 	return f.leaveChanged(ctx, keys, kv.Span{Start: bytes.Clone(low), End: append(bytes.Clone(high), 0)})
 }
+
+// Searched reports whether fetches have searched the segments for so many keys that reading all rows would have cost less.
+func (t *Table) Searched() bool { return cmp.Or(t.base, t).searches.Load() > int64(t.Rows()/8) }
 
 // locate returns the row that has a key, or -1. Row numbers mostly have no gaps.
 func (c *Column) locate(key []byte) int32 {

@@ -29,7 +29,8 @@ type Table struct {
 	Made       kv.Timestamp
 	Rests, Old int64
 	// Merged counts the changed rows that scans have put among those of the segments.
-	Merged atomic.Int64
+	Merged   atomic.Int64
+	searches atomic.Int64 // for primary keys, by a Fetch
 	// Queried is set once a query has scanned the segments.
 	Queried atomic.Bool
 
