@@ -112,6 +112,9 @@ func (q *Queue) Add(s *Store, duty *op.Duty, note []byte) error {
 		q.middle, q.last = append(q.middle, full), block{}
 	}
 	b := &q.last
+	if b.data == nil { // enough for the events of a short statement
+		b.duties, b.data = make([]*op.Duty, 0, 4), make([]byte, 0, 256)
+	}
 	from := max(len(b.duties)-recent, 0)
 	n := from + slices.Index(b.duties[from:], duty)
 	if n < from {

@@ -19,14 +19,19 @@ func (r *Register) Load(src *vector.Vector, i int) *vector.Vector {
 		r.current = vector.NewConst(src, i)
 		return r.current
 	}
-	if v.Phys() == types.Bytes {
-		v.Init(v.Type, 1)
-		v.Const = true
-	}
-	if v.Phys() == types.Numeric && !src.Null(i) {
+	switch phys, known := v.Phys(), len(src.Nulls)+len(v.Nulls) == 0; {
+	case phys == types.Int32 && known:
+		vector.Of[int32](v)[0] = vector.Of[int32](src)[src.Index(i)]
+	case phys == types.Int64 && known:
+		vector.Of[int64](v)[0] = vector.Of[int64](src)[src.Index(i)]
+	case phys == types.Numeric && !src.Null(i):
 		v.Nulls.Clear(0)
 		vector.Of[numeric.Decimal](v)[0] = src.Number(i)
-	} else {
+	case phys == types.Bytes:
+		v.Init(v.Type, 1)
+		v.Const = true
+		fallthrough
+	default:
 		v.Set(0, src, i)
 	}
 	return v

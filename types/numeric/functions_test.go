@@ -242,3 +242,27 @@ func TestHashScaled(t *testing.T) {
 		}
 	}
 }
+
+// TestDecodeBinaryScales covers values around the limit of a machine word, and digits beyond the scale, which are cut off.
+func TestDecodeBinaryScales(t *testing.T) {
+	for _, c := range []struct {
+		words []uint16 // weight, sign, scale and digits
+		want  string
+	}{
+		{[]uint16{0, wireNeg, 2, 12, 3499}, "-12.34"},
+		{[]uint16{0xffff, wireNeg, 1, 12}, "0.0"},
+		{[]uint16{3, wirePos, 2, 9999, 9999, 9999, 9999}, "9999999999999999.00"},
+		{[]uint16{3, wirePos, 3, 9999, 9999, 9999, 9999}, "9999999999999999.000"},
+		{[]uint16{4, wirePos, 0, 9999}, "99990000000000000000"},
+		{[]uint16{0xfffa, wirePos, 24, 5}, "0.000000000000000000000005"},
+		{[]uint16{0xfffa, wirePos, 2, 5}, "0.00"},
+	} {
+		b := []byte{0, byte(len(c.words) - 3)}
+		for _, w := range c.words {
+			b = append(b, byte(w>>8), byte(w))
+		}
+		if got, err := DecodeBinary(b); err != nil || got.String() != c.want {
+			t.Errorf("%x: got %v, %v, want %s", b, got, err, c.want)
+		}
+	}
+}

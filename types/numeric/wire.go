@@ -108,13 +108,14 @@ func DecodeBinary(b []byte) (Decimal, error) {
 	if len(b) < 8+2*n {
 		return Decimal{}, pgerr.New(pgerr.ProtocolViolation, "insufficient data left in message")
 	}
-	text := make([]byte, 0, 4*n)
+	text, word := make([]byte, 0, 16), int64(0)
 	for i := range n {
 		v := be.Uint16(b[8+2*i:])
 		if v > 9999 {
 			return bad("digit")
 		}
 		text = append(text, '0'+byte(v/1000), '0'+byte(v/100%10), '0'+byte(v/10%10), '0'+byte(v%10))
+		word = word*10000 + int64(v)
 	}
 	switch sign {
 	case wireNaN:
@@ -127,8 +128,20 @@ func DecodeBinary(b []byte) (Decimal, error) {
 	if n == 0 {
 		return Decimal{header: header{scale: uint16(scale)}}, nil
 	}
+	have := 4 * (n - 1 - weight)                                // the scale of the digits
+	if len(text)+max(scale-have, 0) <= 18 && have-scale <= 18 { // they fit a machine word
+		for ; have < scale; have++ {
+			word *= 10
+		}
+		for ; have > scale; have-- {
+			word /= 10
+		}
+		if sign == wireNeg {
+			word = -word
+		}
+		return FromScaled(word, scale), nil
+	}
 	z, _ := new(big.Int).SetString(string(text), 10)
-	have := 4 * (n - 1 - weight) // scale of z
 	if have < scale {
 		z.Mul(z, pow10(scale-have))
 	} else if have > scale {

@@ -25,7 +25,7 @@ type scaledKernel func(a, b numbers, sel []int32, out *vector.Vector) bool
 func tryScaled(fast scaledKernel, general function.Impl) function.Impl {
 	slow := general.Eval
 	general.Eval = func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-		if !args[0].Const || !args[1].Const {
+		if len(sel) > 1 && (!args[0].Const || !args[1].Const) {
 			a, first := operand(args[0])
 			b, second := operand(args[1])
 			if first && second && fast(a, b, sel, out) {
@@ -42,6 +42,9 @@ func tryScaled(fast scaledKernel, general function.Impl) function.Impl {
 func tryAligned(fast scaledKernel, general function.Impl) function.Impl {
 	slow := general.Eval
 	general.Eval = func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+		if len(sel) < 2 {
+			return slow(c, args, sel, out)
+		}
 		a, first := operand(args[0])
 		b, second := operand(args[1])
 		if first && !second && !args[1].Const {
