@@ -16,6 +16,7 @@ import (
 	"datapunk/executor/sort"
 	"datapunk/executor/window"
 	"datapunk/internal/invariant"
+	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/threshold"
 	"datapunk/planner/plan"
@@ -41,6 +42,8 @@ type Builder struct {
 
 	lastFunction *scan.Function // the function scan built last, which an INSERT may read from
 
+	byKey plan.Node // the main plan if readsByKey holds, or nil
+
 	work *op.WorkBudget // what scans charge, or nil
 	walk plan.Node      // the walk of the plan.LimitFallback that is being built
 }
@@ -60,7 +63,38 @@ func (b *Builder) Root() (op.Operator, error) {
 	for _, c := range b.plan.CTEs {
 		b.ctes[c] = &cte{b: b, node: c}
 	}
+	if b.readsByKey() {
+		b.byKey = b.plan.Root
+	}
 	return b.Build(b.plan.Root)
+}
+
+// readsByKey reports whether the main plan only computes single rows, and finds each by a unique key. Its scans can then be
+// lookups, and no part of it needs workers. Wrappers, such as those of EXPLAIN ANALYZE and cursors, get the general operators.
+func (b *Builder) readsByKey() bool {
+	single := b.Wrap == nil && len(b.plan.CTEs)+len(b.plan.LimitFallbacks) == 0 && b.Env.Uses(optimization.KeyLookup)
+	if single {
+		plan.Walk(b.plan.Root, func(n plan.Node) {
+			switch n := n.(type) {
+			case *plan.Result, *plan.Filter, *plan.Limit, *plan.LockRows, *plan.Insert, *plan.Update, *plan.Delete:
+			case *plan.Scan:
+				single = single && scan.IsLookup(n)
+			case *plan.Project:
+				single = single && !n.Sets && !n.PartialDistinct
+			case *plan.Join:
+				single = single && n.Method == plan.NestLoop
+			default:
+				single = false
+			}
+		})
+	}
+	return single
+}
+
+// inByKey reports whether a node belongs to a main plan for which readsByKey holds, and not to one of its subplans.
+func (b *Builder) inByKey(n plan.Node) (found bool) {
+	plan.Walk(b.byKey, func(part plan.Node) { found = found || part == n })
+	return found
 }
 
 // Build makes the operator of a node.
@@ -80,7 +114,7 @@ func (b *Builder) Build(n plan.Node) (op.Operator, error) {
 	if err == nil && *n.Pace() != plan.InBatches {
 		return &flow.RowAtATime{Operator: o, Ahead: *n.Pace() == plan.OneRowOut}, nil
 	}
-	if in, ok := o.(op.Splittable); ok && err == nil && n.Divisible() {
+	if in, ok := o.(op.Splittable); ok && err == nil && n.Divisible() && !b.inByKey(n) {
 		est := n.Estimate()
 		cost := est.Work() - est.Rows*b.plan.Handed
 		if p, ok := n.(*plan.Project); ok {
@@ -135,6 +169,11 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 	case *plan.Values:
 		return scan.NewValues(b.Env, n.Out, n.Rows), nil
 	case *plan.Scan:
+		if b.inByKey(n) {
+			if l, err := scan.NewLookup(b.Env, n, b.Catalog); l != nil || err != nil {
+				return l, err
+			}
+		}
 		t, err := scan.NewTable(b.Env, n, b.Catalog, in)
 		if err != nil {
 			return nil, err

@@ -27,6 +27,9 @@ type eventQueue struct {
 	duty  *op.Duty
 	types []*types.Type // the types of the values in duty's events
 	note  []byte
+	// transient is set if run keeps no reference to its values. spare then has those of the last event, unless it still runs.
+	transient bool
+	spare     []*vector.Vector
 
 	// batch, if not nil, saves statements, or round trips to other nodes. It is shown the values of minBatch to
 	// batchSize upcoming events before they run one by one. It may only prepare for them, for example by taking their
@@ -118,11 +121,16 @@ func (c *eventQueue) runEvent(list []*types.Type, note []byte) error {
 		}
 		return nil
 	}
-	head, vals, err := decodeEvent(list, note)
+	spare := c.spare
+	c.spare = nil
+	head, vals, err := decodeEventInto(spare, list, note)
 	if err != nil {
 		return err
 	}
-	return c.run(head, vals)
+	if err = c.run(head, vals); c.transient && len(note) < 1<<10 {
+		c.spare = vals
+	}
+	return err
 }
 
 // appendEvent encodes a header and row i of cols.
@@ -139,10 +147,21 @@ func appendEvent(dst, head []byte, cols []*vector.Vector, i int) []byte {
 }
 
 func decodeEvent(list []*types.Type, note []byte) ([]byte, []*vector.Vector, error) {
+	return decodeEventInto(nil, list, note)
+}
+
+// decodeEventInto reuses vals, the result of an earlier call, if it can.
+func decodeEventInto(vals []*vector.Vector, list []*types.Type, note []byte) ([]byte, []*vector.Vector, error) {
 	head, note := cutBytes(note)
-	vals, all := make([]*vector.Vector, len(list)), make([]vector.Vector, len(list))
+	if len(vals) != len(list) {
+		all := make([]vector.Vector, len(list))
+		vals = make([]*vector.Vector, len(list))
+		for k := range all {
+			vals[k] = &all[k]
+		}
+	}
 	for k, t := range list {
-		v, there := &all[k], note[0] != 0
+		v, there := vals[k], note[0] != 0
 		v.Init(t, 1)
 		if note = note[1:]; !there {
 			v = vector.NullConst(t)

@@ -88,7 +88,7 @@ func (v *verifiedKeys) add() error {
 func newForeignKey(env *op.Env, catalog Catalog, from *table.Table, def *desc.ForeignKey) (*foreignKey, error) {
 	to, err := newReferencedKey(env, catalog, def)
 	k := &foreignKey{env: env, catalog: catalog, from: from, def: def, target: to}
-	k.checks = eventQueue{env: env, on: constraintOf(def, from), run: k.verify}
+	k.checks = eventQueue{env: env, on: constraintOf(def, from), run: k.verify, transient: !def.Period}
 	k.checks.name = op.InternalTrigger{Table: from.Desc, Constraint: def.Name, OID: def.OID, Which: desc.KeyInserted}
 	if err == nil && !def.Period && !leasesKeys(to.table) && table.PrelockerOf(env.Txn, kv.StorageID(to.table.Storage)) != nil {
 		k.checks.batch, k.checks.batchSize = k.lockAhead, vector.Size

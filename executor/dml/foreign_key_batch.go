@@ -30,7 +30,7 @@ func (k *foreignKey) lockAhead(events *vector.Batch) (done bool, err error) {
 		} else if key == nil || places[string(key)] != nil {
 			continue
 		}
-		at := k.target.lastIndex
+		at, key := k.target.lastIndex, bytes.Clone(key)
 		places[string(key)], keys[at] = at, append(keys[at], key)
 		if locks.Add(kv.KeyShare, key); !bytes.HasPrefix(key, at.rows) {
 			entries.Add(kv.KeyShare, key)

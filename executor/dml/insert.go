@@ -27,6 +27,10 @@ type Insert struct {
 	values   []*eval.Eval // one for each element of logical.Change.Full
 	conflict *conflictAction
 	cols     []*vector.Vector // the new rows of the current batch, by column number
+	absent   []int            // the positions in cols without a value, since the column is dropped or generated
+	inTurn   bool             // values are evaluated row by row
+	returned vector.Batch     // the result of returningRow
+	system   []*vector.Vector // its system columns, by their positions in the table reference
 	done     bool
 	started  uint32 // the command ID at the start of the execution
 
@@ -69,7 +73,12 @@ func NewInsert(env *op.Env, statement *plan.Plan, node *plan.Insert, in op.Opera
 		}
 		n.values = append(n.values, e)
 	}
-	n.cols = newRow(w.Table.Types)
+	n.cols, n.inTurn = newRow(w.Table.Types), eval.InTurn(n.values)
+	for i := range n.cols {
+		if !slices.ContainsFunc(node.Change.Full, func(a logical.Assign) bool { return int(a.Column) == i+1 }) {
+			n.absent = append(n.absent, i)
+		}
+	}
 	if c := node.Change.Conflict; c != nil {
 		k := &conflictAction{indexes: c.Indexes, any: len(c.Indexes) == 0, width: len(w.Table.Types), layout: eval.Layout{}}
 		for _, col := range node.Change.Table.Cols {
@@ -179,14 +188,14 @@ func (n *Insert) batch(b *vector.Batch) error {
 	}
 	for i, t := range n.writer.named.Table.Types {
 		n.cols[i].Init(t, len(sel))
-		if !slices.ContainsFunc(n.node.Change.Full, func(a logical.Assign) bool { return int(a.Column) == i+1 }) {
-			for k := range sel {
-				n.cols[i].SetNull(k)
-			}
+	}
+	for _, i := range n.absent {
+		for k := range sel {
+			n.cols[i].SetNull(k)
 		}
 	}
 	step := len(sel)
-	if step > 1 && eval.InTurn(n.values) {
+	if step > 1 && n.inTurn {
 		step = 1
 	}
 	for from := 0; from < len(sel); from += step {
@@ -278,10 +287,13 @@ func systemColumns(t *logical.TableRef) []plan.Column {
 }
 
 // returningRow returns the input of RETURNING for a new row: its columns followed by the system columns. As in
-// PostgreSQL, xmax is not 0 if ON CONFLICT has updated the row.
+// PostgreSQL, xmax is not 0 if ON CONFLICT has updated the row. The result is valid until the next call.
 func (n *Insert) returningRow(t *target, cols []*vector.Vector, i int, number uint64, updated bool) *vector.Batch {
-	b := &vector.Batch{Cols: slices.Clone(cols), N: i + 1}
-	for _, c := range n.node.Change.Table.Cols {
+	b := &n.returned
+	if b.Cols, b.N = append(b.Cols[:0], cols...), i+1; n.system == nil {
+		n.system = make([]*vector.Vector, len(n.node.Change.Table.Cols))
+	}
+	for k, c := range n.node.Change.Table.Cols {
 		value := int64(0)
 		switch {
 		case c.Number >= 0:
@@ -293,9 +305,11 @@ func (n *Insert) returningRow(t *target, cols []*vector.Vector, i int, number ui
 		case c.Name == "xmin" || c.Name == "xmax" && updated:
 			value = int64(uint32(n.env.Txn.XID()))
 		}
-		v := vector.Value(c.Type, value)
-		v.Const = true
-		b.Cols = append(b.Cols, v)
+		if n.system[k] == nil {
+			n.system[k] = vector.Value(c.Type, value)
+		}
+		vector.Of[int64](n.system[k])[0] = value
+		b.Cols = append(b.Cols, n.system[k])
 	}
 	return b
 }

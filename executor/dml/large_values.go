@@ -16,7 +16,12 @@ func (w *tableWriter) putRow(key []byte, old, cols []*vector.Vector, i int, numb
 		kind, w.overflowOldRow = note.Inserted, nil
 	}
 	var err error
-	if w.buffer, err = w.Table.Encode(w.buffer[:0], rowcodec.Header{XMin: uint32(txn.XID()), Number: number}, cols[:len(w.Table.Types)], i); err != nil {
+	if header := (rowcodec.Header{XMin: uint32(txn.XID()), Number: number}); w.patch.stored != nil {
+		w.buffer, err = w.Table.Patch(w.buffer, header, w.patch.stored, w.patch.columns, cols, i)
+	} else {
+		w.buffer, err = w.Table.Encode(w.buffer[:0], header, cols[:len(w.Table.Types)], i)
+	}
+	if err != nil {
 		return err
 	}
 	if w.overflowOldRow == nil && !w.Table.Oversized(w.buffer) {

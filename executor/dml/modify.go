@@ -57,6 +57,12 @@ type Modify struct {
 	lookup          bool          // the input is a unique lookup, see nextInput
 	source          plan.Node     // the plan of in
 	foreign         *foreignInput // computed by foreignInput
+	returned        vector.Batch  // the input of RETURNING
+	// byKey is in if that looks up a row of the named table, and otherwise nil. assigned and overlaid are the buffers of
+	// overlay.
+	byKey    op.KeyLookup
+	assigned []vector.Vector
+	overlaid []*vector.Vector
 }
 
 // NewUpdate builds the operator for an UPDATE node of a statement.
@@ -77,6 +83,7 @@ func NewUpdate(env *op.Env, statement *plan.Plan, node *plan.Update, in op.Opera
 	}
 	c.exclusive = c.keys != nil
 	c.batchSet = !slices.ContainsFunc(node.Change.Values, func(e expr.Expr) bool { return !evaluatesByBatch(e) })
+	c.useLookup()
 	return c, nil
 }
 
@@ -89,6 +96,7 @@ func NewDelete(env *op.Env, statement *plan.Plan, node *plan.Delete, in op.Opera
 		return nil, err
 	}
 	c.exclusive = true
+	c.useLookup()
 	return c, nil
 }
 
@@ -204,6 +212,9 @@ func (c *Modify) row(b *vector.Batch, i int) error {
 	if err != nil || h.state == rowGone || h.state == rowSelfModified {
 		return err
 	}
+	if err := c.keepPartial(&h); err != nil {
+		return err
+	}
 	if !c.update {
 		return c.deleteRow(row, h)
 	}
@@ -243,10 +254,11 @@ func copyRow(to *[]*vector.Vector, from []*vector.Vector, i int) []*vector.Vecto
 // lockedRow describes a row that lockRow has locked: its current storage key, encoded value and row number, and whether
 // it has changed since it was read. value is nil if the row did not have to be fetched again.
 type lockedRow struct {
-	key    []byte
-	value  []byte
-	number uint64
-	state  rowState
+	key     []byte
+	value   []byte
+	number  uint64
+	state   rowState
+	partial bool // the input row lacks some columns; see partial_row.go
 }
 
 // rowState is what has happened to a row since the statement read it. It resembles PostgreSQL's TM_Result.
@@ -328,7 +340,7 @@ func (c *Modify) lockRow(row *vector.Batch, strong bool) (lockedRow, error) {
 // unchangedSinceRead reports whether a row that was just locked is known to be unchanged since the scan read it, so
 // that it can be written without being fetched again (the skipReread shortcut). It reports false if the stored row is
 // needed anyway: because it may point to out-of-line values, or for its row number, if that is required and cannot be
-// taken from the storage key.
+// taken from the storage key. A lookup by key supplies both.
 func (c *Modify) unchangedSinceRead(h *lockedRow) (bool, error) {
 	if !c.tracker.AtStart() || !c.env.Uses(optimization.UnchangedRow) {
 		return false, nil
@@ -336,6 +348,14 @@ func (c *Modify) unchangedSinceRead(h *lockedRow) (bool, error) {
 	w, err := c.targetOf(h.key)
 	if err != nil || !w.allows(skipReread) || !c.inputHasRow(w) {
 		return false, err
+	}
+	if stored := c.storedRow(); stored != nil && !rowcodec.HasPointers(stored) {
+		header, ok := rowcodec.ReadHeader(stored)
+		if !ok || !c.env.View.Unchanged(h.key) {
+			return false, nil
+		}
+		h.number, h.value = header.Number, stored
+		return true, nil
 	}
 	t := w.Table
 	numbered := c.update || !w.allows(omitRowNumber)
@@ -483,11 +503,15 @@ func (c *Modify) updateRow(row *vector.Batch, h lockedRow, columns []int16, valu
 	if err != nil {
 		return err
 	}
-	own := new([]*vector.Vector)
-	if c.reuse && w == c.writer.named {
-		own = &c.newRow
+	var fresh []*vector.Vector
+	switch {
+	case h.partial:
+		fresh = c.overlay(old)
+	case c.reuse && w == c.writer.named:
+		fresh = copyRow(&c.newRow, old, 0)
+	default:
+		copyRow(&fresh, old, 0)
 	}
-	fresh := copyRow(own, old, 0)
 	for k, e := range values {
 		v, err := e.Run(row, firstRow)
 		if err != nil {
@@ -522,7 +546,7 @@ func (c *Modify) updateRow(row *vector.Batch, h lockedRow, columns []int16, valu
 		return c.addReturning(row, w.version(old, h.number), *moved)
 	}
 	if err := w.run(checkPhase, &r); err != nil {
-		if showsRow(err) && !c.usageOf(w, h.value).all && w.fetchRest(h.value, old, fresh) == nil {
+		if showsRow(err) && (h.partial && c.byKey.Complete() == nil || !c.usageOf(w, h.value).all && w.fetchRest(h.value, old, fresh) == nil) {
 			return cmp.Or(w.checkConstraints(fresh, 0), err)
 		}
 		return err
@@ -532,6 +556,10 @@ func (c *Modify) updateRow(row *vector.Batch, h lockedRow, columns []int16, valu
 		if postponed, err := c.postpone(u); postponed || err != nil {
 			return err
 		}
+	}
+	if h.partial {
+		w.patch = rowPatch{c.storedRow(), columns}
+		defer func() { w.patch = rowPatch{} }()
 	}
 	return c.store(u)
 }
@@ -626,11 +654,12 @@ func (c *Modify) addReturning(row *vector.Batch, old, fresh rowVersion) error {
 	if !c.update {
 		changed = old.cols
 	}
-	cols := slices.Concat(changed, row.Cols)
+	cols := append(append(c.returned.Cols[:0], changed...), row.Cols...)
 	if p, read := c.xidColumn(); read {
 		cols[len(changed)+p] = vector.Value(types.Xid, int64(uint32(c.env.Txn.XID())))
 	}
-	return c.writer.returning.add(&vector.Batch{N: 1, Cols: cols}, 0, old, fresh)
+	c.returned = vector.Batch{N: 1, Cols: cols}
+	return c.writer.returning.add(&c.returned, 0, old, fresh)
 }
 
 // xidColumn returns the input position of the system column that holds this transaction's ID after the change: xmin for

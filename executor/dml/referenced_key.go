@@ -29,6 +29,8 @@ type referencedKey struct {
 	route     *table.Route // nil unless the table is partitioned
 	indexes   map[types.OID]*referencedIndex
 	lastIndex *referencedIndex // the index of the last key that find returned
+	key       []byte           // that key
+	row       []*vector.Vector // the buffer of findOnce; nil while that runs, since a cast may run the same statement
 }
 
 // referencedIndex is the referenced unique index of one table or partition.
@@ -78,6 +80,7 @@ func (k *referencedKey) lock(r *desc.Relation) error {
 
 // find returns the storage key at which the referenced unique index would hold the given foreign key values. It does
 // not read that key. It returns nil if no row can have the values, for example because no partition accepts them.
+// The key is valid until the next call.
 func (k *referencedKey) find(vals []*vector.Vector) ([]byte, error) {
 	for {
 		key, err := k.findOnce(vals)
@@ -94,7 +97,10 @@ func (k *referencedKey) findOnce(vals []*vector.Vector) ([]byte, error) {
 	if err := k.lock(k.table); err != nil {
 		return nil, err
 	}
-	row := make([]*vector.Vector, len(k.table.Columns))
+	row := k.row
+	if k.row = nil; len(row) != len(k.table.Columns) {
+		row = make([]*vector.Vector, len(k.table.Columns))
+	}
 	for i, n := range k.def.Keys {
 		v, err := k.convert(vals[i], k.catalog.Type(k.table.Columns[n-1].Type))
 		if v == nil || err != nil {
@@ -123,10 +129,12 @@ func (k *referencedKey) findOnce(vals []*vector.Vector) ([]byte, error) {
 		}
 	}
 	k.lastIndex = p
-	key := append([]byte(nil), p.prefix...)
+	key := append(k.key[:0], p.prefix...)
 	for _, c := range p.index.Keys {
 		key = keycodec.Append(key, c.Column, row[k.def.Keys[slices.Index(p.numbers, c.Number)]-1], 0)
 	}
+	clear(row)
+	k.key, k.row = key, row
 	return key, nil
 }
 
@@ -207,11 +215,12 @@ func (k *referencedKey) openIndex(in *desc.Relation) (*referencedIndex, error) {
 // A user-defined cast runs as the owner of the target, as in PostgreSQL.
 func (k *referencedKey) convert(v *vector.Vector, t *types.Type) (*vector.Vector, error) {
 	if cast := table.UserCast(k.catalog, t, v.Type); cast != "" {
-		err := k.env.Runner.For(k.table.Owner, "SELECT $1"+cast, []*vector.Vector{vector.NewConst(v, 0)}, func(row []*vector.Vector, i int) error {
-			v = vector.NewConst(row[0], i)
+		value := vector.NewConst(v, 0)
+		err := k.env.Runner.For(k.table.Owner, "SELECT $1"+cast, []*vector.Vector{value}, func(row []*vector.Vector, i int) error {
+			value = vector.NewConst(row[0], i)
 			return nil
 		})
-		if err != nil || v.Null(0) {
+		if v = value; err != nil || v.Null(0) {
 			return nil, err
 		}
 	}

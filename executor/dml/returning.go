@@ -21,6 +21,8 @@ type returning struct {
 	list     []expr.Expr
 	exprs    []*eval.Eval // list, compiled
 	out      *vector.Batch
+	taken    *vector.Batch // the last result of take if it had one row, for reuse
+	sel      [1]int32
 	cols     []plan.Column
 	versions []versionColumn
 }
@@ -130,14 +132,21 @@ func (r *returning) add(b *vector.Batch, i int, old, new rowVersion) error {
 		}
 		b = &vector.Batch{N: b.N, Cols: append(cols, b.Cols...)}
 	}
-	if r.out == nil {
+	if r.out == nil && r.taken != nil {
+		r.out, r.taken = r.taken, nil
+		r.out.N, r.out.Sel = 0, nil
+		for _, v := range r.out.Cols {
+			v.Init(v.Type, 1)
+		}
+	} else if r.out == nil {
 		r.out = &vector.Batch{}
 		for _, c := range r.cols {
 			r.out.Cols = append(r.out.Cols, vector.New(c.T, 1))
 		}
 	}
+	r.sel[0] = int32(i)
 	for k, e := range r.exprs {
-		v, err := e.Run(b, []int32{int32(i)})
+		v, err := e.Run(b, r.sel[:])
 		if err != nil {
 			return unwrapRowError(err)
 		}
@@ -148,9 +157,12 @@ func (r *returning) add(b *vector.Batch, i int, old, new rowVersion) error {
 	return nil
 }
 
-// take returns the output batch and starts a new one. It returns nil if there are no rows.
+// take returns the output batch and starts a new one. It returns nil if there are no rows. The batch is valid until
+// the next call of add.
 func (r *returning) take() *vector.Batch {
 	out := r.out
-	r.out = nil
+	if r.out = nil; out != nil && out.N == 1 && out.HeapBytes() < 1<<10 {
+		r.taken = out
+	}
 	return out
 }

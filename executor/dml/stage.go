@@ -37,6 +37,10 @@ const (
 	skipInvalidRows
 	// checkBeforeWrite extends skipInvalidRows to unique and foreign keys, by verifying them before the row is written.
 	checkBeforeWrite
+	// partialRows decodes only the columns that columnUsage lists of a row that was looked up by its key, and patches
+	// the stored row (see partial_row.go). The old and new versions share the vectors of all columns that SET does not
+	// assign, so a stage that writes to the new row must not allow it.
+	partialRows
 
 	allShortcuts = 1<<iota - 1
 )
@@ -91,7 +95,7 @@ func init() {
 		applies: func(t *target) bool { return t.triggers != nil && t.triggers.beforeRow },
 		phase:   beforePhase, run: (*target).fireBeforeRow,
 	}, {
-		name: "generated columns", events: onNewRow, allows: allShortcuts &^ wholeBatch,
+		name: "generated columns", events: onNewRow, allows: allShortcuts &^ (wholeBatch | partialRows),
 		applies: func(t *target) bool { return len(t.generated) > 0 },
 		phase:   computePhase,
 		run:     func(t *target, r rowChange) error { return t.computeGenerated(r.new, r.i, r.keepGenerated...) },
@@ -111,14 +115,14 @@ func init() {
 		name: "ON CONFLICT", events: desc.OnInsert, allows: allShortcuts &^ (sortedWrites | checkBeforeWrite),
 		applies: func(t *target) bool { return t.writer.change.Conflict != nil },
 	}, {
-		name: "postponed key changes", events: desc.OnUpdate, allows: allShortcuts &^ wholeBatch,
+		name: "postponed key changes", events: desc.OnUpdate, allows: allShortcuts &^ (wholeBatch | partialRows),
 		applies: func(t *target) bool { return t.setsUniqueKey },
 	}, {
 		name: "deferrable and exclusion constraints", events: onNewRow,
-		allows:  allShortcuts &^ (sortedWrites | checkBeforeWrite),
+		allows:  allShortcuts &^ (sortedWrites | checkBeforeWrite | partialRows),
 		applies: func(t *target) bool { return slices.ContainsFunc(t.Table.Indexes, checksByScan) },
 	}, {
-		name: "global indexes", events: onNewRow, allows: allShortcuts &^ sortedWrites,
+		name: "global indexes", events: onNewRow, allows: allShortcuts &^ (sortedWrites | partialRows),
 		applies: func(t *target) bool { return t.globals != nil },
 	}, {
 		// Foreign keys allow even sortedWrites: their checks run at the end of the statement, after the sorted rows
@@ -146,7 +150,7 @@ func init() {
 		phase:   afterPhase, run: (*target).queueAfterRow,
 	}, {
 		// A violation's error message shows the whole row, so all out-of-line values must be fetched.
-		name: "view check options", events: onNewRow, allows: allShortcuts &^ omitLargeValues,
+		name: "view check options", events: onNewRow, allows: allShortcuts &^ (omitLargeValues | partialRows),
 		applies: func(t *target) bool { return slices.ContainsFunc(t.writer.change.Checks, isViewCheck) },
 		phase:   afterPhase, run: func(t *target, r rowChange) error {
 			return t.writer.named.checkViewOptions(t.member.ToNamed(r.new), r.i)

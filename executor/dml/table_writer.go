@@ -60,7 +60,8 @@ type tableWriter struct {
 	upserts     bool   // the statement has ON CONFLICT DO UPDATE
 	numberBlock uint64 // the size of the last block of row numbers
 	numbering   distribution.Numbering
-	inlineKey   []byte // the key of the row that is changed next, if that row is known to have no out-of-line values
+	patch       rowPatch // set while a partial row is written
+	inlineKey   []byte   // the key of the row that is changed next, if that row is known to have no out-of-line values
 	// globals maps the indexes of a partition to the global indexes (unique across all partitions) that they are part
 	// of.
 	globals map[types.OID]*desc.Relation
@@ -68,6 +69,8 @@ type tableWriter struct {
 	// one element for each index.
 	entryBuffers []entryBuffer
 	entries      []index.Entry
+	// replacedEntry is scratch space for the new B-tree entry of an updated row.
+	replacedEntry entryBuffer
 	// oldKeysBuf is scratch space for the key values from which oldEntry encodes an old row's index entry.
 	oldKeysBuf []*vector.Vector
 	// exclusions caches the compiled exclusion constraints, by index.
@@ -218,7 +221,7 @@ func (w *tableWriter) put(cols []*vector.Vector, i int, number uint64, old []*ve
 	arbiters map[types.OID]bool, any bool) (*conflict, error) {
 	wait := kv.Wait{Timeout: w.env.LockTimeout}
 	var memory []byte
-	kept := len(w.foreignKeys) > 0 || len(arbiters) > 0 || any
+	kept := len(arbiters) > 0 || any
 	if !kept {
 		memory = w.key[:0]
 	}
@@ -361,7 +364,10 @@ func (w *tableWriter) replace(key []byte, old, cols []*vector.Vector, i int, num
 	if !w.numbering.Fits(number, cols, i) {
 		return pgerr.Unsupported("changing the distribution column of a table in insertion order or without a primary key").WithHint("Delete the row and insert it again.")
 	}
-	newKey := w.Table.KeyOfVersion(nil, rowKey, cols, i, number)
+	newKey := rowKey // SET assigns no key column of a partial row
+	if w.patch.stored == nil {
+		newKey = w.Table.KeyOfVersion(make([]byte, 0, 32), rowKey, cols, i, number)
+	}
 	if !bytes.Equal(rowKey, newKey) {
 		if err := w.lockForKeyChange(key); err != nil {
 			return err
@@ -396,17 +402,20 @@ func (w *tableWriter) replace(key []byte, old, cols []*vector.Vector, i int, num
 			}
 			continue
 		}
-		is, isIn, err := w.indexKeys(x, cols, i)
+		spare := &w.replacedEntry
+		if x.Desc.Index.Method != "btree" || x.Deferrable != nil || x.Excludes != nil { // a check may retain the buffers
+			spare = new(entryBuffer)
+		}
+		is, isIn, err := w.appendKeys(spare.keys[:0], x, cols, i)
 		if err != nil {
 			return err
 		}
 		var entry index.Entry
 		if isIn {
-			w.newEntryBuf = index.Entry{}
-			if err = w.makeEntry(x, &w.newEntryBuf, is, cols, i, rowKey); err != nil {
+			if err = w.makeEntry(x, &spare.entry, is, cols, i, rowKey); err != nil {
 				return err
 			}
-			entry = w.newEntryBuf
+			spare.keys, entry = is, spare.entry
 		}
 		if x.Several {
 			changed, err := w.replaceEntries(x, oldEntry, entry, rowKey)
@@ -471,6 +480,9 @@ func (w *tableWriter) replace(key []byte, old, cols []*vector.Vector, i int, num
 
 // sameDatum reports whether two values have the same stored form. Nulls are equal.
 func sameDatum(a *vector.Vector, i int, b *vector.Vector, j int) bool {
+	if a == b && i == j {
+		return true
+	}
 	an, bn := a.Null(i), b.Null(j)
 	if an || bn {
 		return an && bn

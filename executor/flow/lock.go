@@ -6,6 +6,7 @@ import (
 
 	"datapunk/executor/op"
 	"datapunk/executor/table"
+	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/plan"
@@ -30,6 +31,7 @@ type LockRows struct {
 	fresh *vector.Batch // the latest version of a changed row, to be returned next
 	out   vector.Batch
 	sel   []int32
+	key   []byte
 	last  [][]byte // keys of the last row returned
 }
 
@@ -45,7 +47,9 @@ func (l *LockRows) Current(i int) []byte {
 // remember records the keys of the last row returned, for WHERE CURRENT OF.
 func (l *LockRows) remember(b *vector.Batch) *vector.Batch {
 	r := b.Row(b.Rows() - 1)
-	l.last = l.last[:0]
+	if l.last = l.last[:0]; l.env.RunsToCompletion { // it is no cursor
+		return b
+	}
 	for _, p := range l.marks {
 		if v := b.Cols[p]; v.Null(r) {
 			l.last = append(l.last, nil)
@@ -133,7 +137,8 @@ func (l *LockRows) lock(b *vector.Batch, r int) (row *vector.Batch, keep bool, e
 		if v.Null(r) {
 			continue // the null side of an outer join
 		}
-		key := append([]byte(nil), v.Bytes(r)...)
+		l.key = append(l.key[:0], v.Bytes(r)...)
+		key := l.key
 		for l.trail.Begin(key, &l.env.Overtaken.Departures); ; {
 			err := l.trail.Lock(ctx, l.env.Txn, l.env.View, key, kv.Strength(k.Strength), kv.Wait{Policy: kv.WaitPolicy(k.Wait), Timeout: l.env.LockTimeout})
 			switch {
@@ -143,6 +148,9 @@ func (l *LockRows) lock(b *vector.Batch, r int) (row *vector.Batch, keep bool, e
 				return nil, false, pgerr.Newf(pgerr.LockNotAvailable, "could not obtain lock on row in relation \"%s\"", k.Table.Name)
 			case err != nil:
 				return nil, false, err
+			}
+			if l.trail.AtStart() && l.env.Uses(optimization.UnchangedRow) && l.env.View.Unchanged(key) {
+				break
 			}
 			latest, err := l.trail.Latest(ctx, l.env.Txn, l.env.View, key)
 			if err != nil {

@@ -115,6 +115,26 @@ func (l *keyRange) equalities() int {
 	return n
 }
 
+// appendKeys appends the encoded values of the leading key columns to key. possible is false if no key can have them.
+func (l *keyRange) appendKeys(key []byte, cols []table.KeyColumn) (_ []byte, possible bool, err error) {
+	for i, k := range l.keys {
+		if k == nil {
+			key = keycodec.AppendNull(key, cols[i].Column)
+			continue
+		}
+		v, err := k.Value()
+		if err != nil {
+			return key, false, err
+		}
+		v, where := fit.To(v, cols[i].Type, l.zone, true)
+		if v.Null(0) || where != fit.Within {
+			return key, false, nil // nothing equals NULL, or a number out of the key's range
+		}
+		key = keycodec.Append(key, cols[i].Column, v, 0)
+	}
+	return key, true, nil
+}
+
 // span returns the range of keys that start with base and whose following columns lie within l.low and l.high. These
 // bounds are in key order: the planner has swapped them for DESC columns. some is false if no key can match.
 func (l *keyRange) span(base []byte, cols []table.KeyColumn) (span kv.Span, some bool, err error) {
@@ -219,14 +239,15 @@ func elementKeys(v *vector.Vector, c table.KeyColumn, base []byte, zone *datetim
 	if err != nil {
 		return nil, err
 	}
-	var forms [][]byte
+	forms := make([][]byte, 0, a.N)
+	var element eval.Register
 	for i := range a.N {
 		if a.Elems.Null(i) {
 			continue
 		}
-		e, w := fit.To(vector.NewConst(a.Elems, i), c.Type, zone, true)
+		e, w := fit.To(element.Load(a.Elems, i), c.Type, zone, true)
 		if w == fit.Within {
-			forms = append(forms, keycodec.Append(base[:len(base):len(base)], c.Column, e, 0))
+			forms = append(forms, keycodec.Append(append(make([]byte, 0, len(base)+10), base...), c.Column, e, 0))
 		}
 	}
 	slices.SortFunc(forms, bytes.Compare)

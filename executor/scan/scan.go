@@ -8,6 +8,8 @@
 //     indexOnlySource, segmentSource (column segments) and hashSource (a table hashed in memory).
 //  3. The projector decodes and filters the batch, with late materialization.
 //
+// A Lookup takes the place of a Table in a plan that only reads single rows by their unique keys.
+//
 // Invariants:
 //
 //   - All sources return the same rows for a snapshot. So a scan may change between rowSource and segmentSource while

@@ -7,7 +7,6 @@ import (
 	"datapunk/executor/table"
 	"datapunk/index"
 	"datapunk/kv"
-	"datapunk/types/fit"
 	"datapunk/types/keycodec"
 	"datapunk/types/vector"
 )
@@ -45,9 +44,9 @@ func (s *spanBuilder) addRanges() error {
 		s.points = s.points && l.equalities() == len(cols)
 	}
 	for i := range s.ranges {
-		var key []byte
-		if len(s.ranges) == 1 {
-			key = s.key[:0]
+		key := s.key[:0]
+		if len(s.ranges) > 1 {
+			key = make([]byte, 0, 32)
 		}
 		if err := s.addRange(&s.ranges[i], cols, append(key, prefix...)); err != nil {
 			return err
@@ -89,20 +88,9 @@ func (s *spanBuilder) addSearch() error {
 // that follow it. The spans may use the spare capacity of key.
 func (s *spanBuilder) addRange(l *keyRange, cols []table.KeyColumn, key []byte) error {
 	start := len(key)
-	for i, k := range l.keys {
-		if k == nil {
-			key = keycodec.AppendNull(key, cols[i].Column)
-			continue
-		}
-		v, err := k.Value()
-		if err != nil {
-			return err
-		}
-		v, where := fit.To(v, cols[i].Type, l.zone, true)
-		if v.Null(0) || where != fit.Within {
-			return nil // nothing equals NULL, or a number out of the key's range
-		}
-		key = keycodec.Append(key, cols[i].Column, v, 0)
+	key, possible, err := l.appendKeys(key, cols)
+	if !possible {
+		return err
 	}
 	cols = cols[len(l.keys):]
 	switch {

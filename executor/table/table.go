@@ -49,6 +49,7 @@ type Table struct {
 	codec     *rowcodec.Codec
 	missing   []*vector.Vector // in their stored form
 	rowTarget int
+	dropped   []int // the positions of the dropped columns
 	// stored is the result of AsStored. It is nil, like findType, unless a column has desc.Column.ShortRecords.
 	stored   *Table
 	findType func(types.OID) *types.Type
@@ -105,6 +106,9 @@ func Open(rel *desc.Relation, catalog Catalog) (*Table, error) {
 	t := &Table{Desc: rel, Prefix: kv.StoragePrefix(nil, kv.StorageID(rel.Storage)), rowTarget: rowTarget(rel.Options)}
 	for i := range rel.Columns {
 		c := &rel.Columns[i]
+		if c.Dropped {
+			t.dropped = append(t.dropped, i)
+		}
 		ct := catalog.Type(c.Type)
 		if ct == nil {
 			return nil, pgerr.Internal("column %s of %s has unknown type %d", c.Name, rel.Name, c.Type)
@@ -243,6 +247,21 @@ func (t *Table) KeyOfVersion(dst, stored []byte, cols []*vector.Vector, i int, n
 		return append(dst, stored...)
 	}
 	return t.RowKey(dst, cols, i, number)
+}
+
+// Patchable reports whether a stored row can be updated by Patch. If not, Encode would change other columns too: those that were
+// added or dropped since, or composite values that are older than their type.
+func (t *Table) Patchable(row []byte) bool {
+	return t.stored == nil && t.codec.Patchable(row, t.dropped)
+}
+
+// Patch is Encode for a row that differs from the patchable row old only in the given columns. It reads no other.
+func (t *Table) Patch(buffer []byte, h rowcodec.Header, old []byte, numbers []int16, cols []*vector.Vector, i int) ([]byte, error) {
+	row, ok := t.codec.Patch(buffer, h, old, numbers, cols, i)
+	if !ok {
+		return nil, t.corruptRow()
+	}
+	return row, nil
 }
 
 // Decode reads columns of a row by number into row i of out; a negative number is

@@ -79,6 +79,7 @@ const (
 	ReadAhead
 	OrderedFetch
 	EntryLookup
+	KeyLookup
 	IndexProbeCache
 	TIDCache
 	RangeCache
@@ -102,6 +103,7 @@ const (
 	ScalarEvaluation
 	UnboxedEvaluation
 	InPlaceAssignment
+	LoopBatches
 	ConstantCaching
 	DictionaryEvaluation
 	FusedCalls
@@ -118,6 +120,7 @@ const (
 	BatchDelete
 	UnchangedRow
 	RowReuse
+	PartialRow
 	OptimisticUpsert
 	KeyFilter
 	ForeignKeyCache
@@ -134,6 +137,8 @@ const (
 	PlanCache
 	SharedPlans
 	OperatorReuse
+	CachedValidation
+	DirectBind
 	ResultCache
 
 	// Clusters.
@@ -218,6 +223,7 @@ var names = [count]string{
 	ReadAhead:                "read-ahead",
 	OrderedFetch:             "ordered-fetch",
 	EntryLookup:              "entry-lookup",
+	KeyLookup:                "key-lookup",
 	IndexProbeCache:          "index-probe-cache",
 	RangeCache:               "range-cache",
 	TIDCache:                 "tid-cache",
@@ -235,6 +241,7 @@ var names = [count]string{
 	ScalarEvaluation:         "scalar-evaluation",
 	UnboxedEvaluation:        "unboxed-evaluation",
 	InPlaceAssignment:        "in-place-assignment",
+	LoopBatches:              "loop-batches",
 	ConstantCaching:          "constant-caching",
 	DictionaryEvaluation:     "dictionary-evaluation",
 	FusedCalls:               "fused-calls",
@@ -248,6 +255,7 @@ var names = [count]string{
 	BatchDelete:              "batch-delete",
 	UnchangedRow:             "unchanged-row",
 	RowReuse:                 "row-reuse",
+	PartialRow:               "partial-row",
 	OptimisticUpsert:         "optimistic-upsert",
 	KeyFilter:                "key-filter",
 	ForeignKeyCache:          "foreign-key-cache",
@@ -261,6 +269,8 @@ var names = [count]string{
 	PlanCache:                "plan-cache",
 	SharedPlans:              "shared-plans",
 	OperatorReuse:            "operator-reuse",
+	CachedValidation:         "cached-validation",
+	DirectBind:               "direct-bind",
 	ResultCache:              "result-cache",
 	DistributedQuery:         "distributed-query",
 	ShippedDML:               "shipped-dml",

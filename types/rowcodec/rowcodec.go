@@ -76,10 +76,8 @@ func (c *Codec) Encode(dst []byte, h Header, cols []*vector.Vector, i int) []byt
 			if !null {
 				if v.Phys() != types.Numeric {
 					dst = append(dst, v.Bytes(i)...)
-				} else if values, scale, ok := v.Scaled(); ok {
-					dst = numeric.AppendScaled(dst, values[v.Index(i)], scale)
 				} else {
-					dst = v.Number(i).AppendStorage(dst)
+					dst = appendNumeric(dst, v, i)
 				}
 			}
 			binary.LittleEndian.PutUint32(dst[ends+4*(^slot):], uint32(len(dst)-body))
@@ -88,34 +86,46 @@ func (c *Codec) Encode(dst []byte, h Header, cols []*vector.Vector, i int) []byt
 		if null {
 			continue
 		}
-		place, j := dst[fixed+slot:], v.Index(i)
-		switch v.Phys() {
-		case types.Bool:
-			if vector.Of[bool](v)[j] {
-				place[0] = 1
-			}
-		case types.Int16:
-			binary.LittleEndian.PutUint16(place, uint16(vector.Of[int16](v)[j]))
-		case types.Int32:
-			binary.LittleEndian.PutUint32(place, uint32(vector.Of[int32](v)[j]))
-		case types.Int64:
-			binary.LittleEndian.PutUint64(place, uint64(vector.Of[int64](v)[j]))
-		case types.Float32:
-			binary.LittleEndian.PutUint32(place, math.Float32bits(vector.Of[float32](v)[j]))
-		case types.Float64:
-			binary.LittleEndian.PutUint64(place, math.Float64bits(vector.Of[float64](v)[j]))
-		case types.Interval:
-			x := vector.Of[datetime.Interval](v)[j]
-			binary.LittleEndian.PutUint64(place, uint64(x.Micros))
-			binary.LittleEndian.PutUint32(place[8:], uint32(x.Days))
-			binary.LittleEndian.PutUint32(place[12:], uint32(x.Months))
-		case types.TimeTZ:
-			x := vector.Of[datetime.TimeTZ](v)[j]
-			binary.LittleEndian.PutUint64(place, uint64(x.Micros))
-			binary.LittleEndian.PutUint32(place[8:], uint32(x.Zone))
-		}
+		putFixed(dst[fixed+slot:], v, v.Index(i))
 	}
 	return dst
+}
+
+// putFixed writes value j of a fixed-width vector to its slot, which is zero.
+func putFixed(place []byte, v *vector.Vector, j int) {
+	switch v.Phys() {
+	case types.Bool:
+		if vector.Of[bool](v)[j] {
+			place[0] = 1
+		}
+	case types.Int16:
+		binary.LittleEndian.PutUint16(place, uint16(vector.Of[int16](v)[j]))
+	case types.Int32:
+		binary.LittleEndian.PutUint32(place, uint32(vector.Of[int32](v)[j]))
+	case types.Int64:
+		binary.LittleEndian.PutUint64(place, uint64(vector.Of[int64](v)[j]))
+	case types.Float32:
+		binary.LittleEndian.PutUint32(place, math.Float32bits(vector.Of[float32](v)[j]))
+	case types.Float64:
+		binary.LittleEndian.PutUint64(place, math.Float64bits(vector.Of[float64](v)[j]))
+	case types.Interval:
+		x := vector.Of[datetime.Interval](v)[j]
+		binary.LittleEndian.PutUint64(place, uint64(x.Micros))
+		binary.LittleEndian.PutUint32(place[8:], uint32(x.Days))
+		binary.LittleEndian.PutUint32(place[12:], uint32(x.Months))
+	case types.TimeTZ:
+		x := vector.Of[datetime.TimeTZ](v)[j]
+		binary.LittleEndian.PutUint64(place, uint64(x.Micros))
+		binary.LittleEndian.PutUint32(place[8:], uint32(x.Zone))
+	}
+}
+
+// appendNumeric appends the stored form of row i.
+func appendNumeric(dst []byte, v *vector.Vector, i int) []byte {
+	if values, scale, ok := v.Scaled(); ok {
+		return numeric.AppendScaled(dst, values[v.Index(i)], scale)
+	}
+	return v.Number(i).AppendStorage(dst)
 }
 
 var zeros [512]byte

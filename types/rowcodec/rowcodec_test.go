@@ -1,6 +1,8 @@
 package rowcodec
 
 import (
+	"bytes"
+	"slices"
 	"testing"
 
 	"datapunk/types"
@@ -77,4 +79,30 @@ func FuzzDecode(f *testing.F) {
 			c.Decode(b, k, vector.New(typ, 1), 0)
 		}
 	})
+}
+
+// TestPatch: patching any set of columns gives the bytes of a full encoding, and reads no other column.
+func TestPatch(t *testing.T) {
+	c, header := New(columns), Header{XMin: 9, Number: 1 << 40}
+	for seed := range 30 {
+		before, after := row(len(columns), seed), row(len(columns), 7*seed+seed/3)
+		old := c.Encode(nil, Header{XMin: 1, Number: 2}, before, 0)
+		for set := range 1 << len(columns) {
+			merged, changed := slices.Clone(before), make([]*vector.Vector, len(columns))
+			var numbers []int16
+			for k := len(columns) - 1; k >= 0; k-- {
+				if set&(1<<k) != 0 {
+					merged[k], changed[k], numbers = after[k], after[k], append(numbers, int16(k+1))
+				}
+			}
+			got, ok := c.Patch([]byte("buffer"), header, old, numbers, changed, 0)
+			if want := c.Encode(nil, header, merged, 0); !ok || !bytes.Equal(got, want) {
+				t.Fatalf("seed %d, columns %v: got %x, %v, want %x", seed, numbers, got, ok, want)
+			}
+		}
+	}
+	whole, short := c.Encode(nil, header, row(len(columns), 3), 0), c.Encode(nil, header, row(5, 3), 0)
+	if !c.Patchable(whole, []int{0, 3}) || c.Patchable(whole, []int{1}) || c.Patchable(short, nil) || c.Patchable(whole[:20], nil) {
+		t.Error("only a complete row with nulls in its dropped columns is patchable")
+	}
 }
