@@ -61,7 +61,8 @@ type Store struct {
 		changed   map[types.OID]uint64 // the version that last changed each database, and under 0 the shared objects
 		advanced  chan struct{}        // closed by the next version
 	}
-	drafts atomic.Uint64 // counter for the versions of uncommitted snapshots
+	version atomic.Uint64 // mu.version, for LatestCached; 0 until a fork has changed
+	drafts  atomic.Uint64 // counter for the versions of uncommitted snapshots
 }
 
 // builtin indexes the built-in types outside pg_catalog, which every database has.
@@ -81,6 +82,7 @@ func Open(ctx context.Context, db kv.DB, system []desc.Object, domains ...*types
 	s.mu.shared = newState()
 	s.mu.databases = map[types.OID]*state{}
 	s.mu.version, s.mu.changed, s.mu.advanced = 1, map[types.OID]uint64{0: 1}, make(chan struct{})
+	s.version.Store(s.mu.version)
 	s.scopes, _ = kv.As[kv.ScopedDB](db)
 	session := db.NewSession()
 	defer session.Close()
@@ -288,6 +290,7 @@ func (s *Store) Version() uint64 {
 func (s *Store) advance() {
 	close(s.mu.advanced)
 	s.mu.version, s.mu.advanced = s.mu.version+1, make(chan struct{})
+	s.version.Store(s.mu.version)
 }
 
 // Await implements catalog.Store.
@@ -311,7 +314,36 @@ func (s *Store) Latest(database types.OID) (catalog.Snapshot, error) {
 	return s.latest(database)
 }
 
+// LatestCache holds a result of LatestCached. Its zero value is empty, and it is safe for concurrent use.
+type LatestCache struct {
+	last atomic.Pointer[latestSnapshot]
+}
+
+// Clear releases the snapshot.
+func (c *LatestCache) Clear() { c.last.Store(nil) }
+
+// LatestCached is Latest for a frequent caller. It takes no lock unless the store has changed since the last call.
+func (s *Store) LatestCached(c *LatestCache, database types.OID) (catalog.Snapshot, error) {
+	last := c.last.Load()
+	if last == nil || last.asOf != s.version.Load() || last.database != database {
+		var err error
+		if last, err = s.latestAsOf(database); err != nil {
+			return (*snapshot)(nil), err
+		}
+		c.last.Store(last)
+	}
+	return last.snapshot, nil
+}
+
 func (s *Store) latest(database types.OID) (*snapshot, error) {
+	last, err := s.latestAsOf(database)
+	if err != nil {
+		return nil, err
+	}
+	return last.snapshot, nil
+}
+
+func (s *Store) latestAsOf(database types.OID) (*latestSnapshot, error) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	own := s.mu.databases[database]
@@ -323,7 +355,7 @@ func (s *Store) latest(database types.OID) (*snapshot, error) {
 	}
 	kept := own.latest.Load()
 	if kept != nil && kept.asOf == s.mu.version {
-		return kept.snapshot, nil
+		return kept, nil
 	}
 	version := max(s.mu.changed[0], s.mu.changed[database])
 	if d := s.mu.shared.database(database); d != nil {
@@ -336,7 +368,7 @@ func (s *Store) latest(database types.OID) (*snapshot, error) {
 		now.snapshot = &snapshot{version: version, database: database, own: own, shared: s.mu.shared, builtin: s.builtin}
 	}
 	own.latest.Store(now)
-	return now.snapshot, nil
+	return now, nil
 }
 
 // latestSnapshot is the newest snapshot of a database as of a version of the store.

@@ -30,6 +30,7 @@ type frame struct {
 	extra    *extraChecks // loaded lazily
 	fired    Trigger      // the most recent trigger call
 	fetching fetching
+	first    intoRow
 	usage    usage
 }
 
@@ -314,7 +315,11 @@ func (s *shape) accepts(fields []types.Field) bool {
 // columns must have the record's field types, and must not change until detach is called.
 func (r *row) refer(cols []*vector.Vector, i int) {
 	r.source, r.at, r.present, r.expanded = cols, i, true, nil
-	clear(r.fields)
+	for k, v := range r.fields {
+		if v != nil { // cheaper than clear for a few fields
+			r.fields[k] = nil
+		}
+	}
 }
 
 // field returns field k of the record, and copies it from the FOR loop's fetched rows on first use. The result lacks

@@ -110,69 +110,113 @@ func (f *frame) forInteger(s *lang.ForInteger) (how flow, err error) {
 	return how, err
 }
 
+// loopRows fetches the rows of a FOR loop over a cursor.
+type loopRows struct {
+	cursor Cursor
+	lender Lender        // the cursor, if it may lend its batches
+	rows   *vector.Batch // those that the loop is at: kept, or a borrowed batch
+	kept   *vector.Batch
+	size   int64 // of the next fetch
+	single bool  // fetch row by row
+	probe  bool  // fetch one row first to estimate the row width
+	ended  bool
+	keep   func(*vector.Batch) error
+	recall func()
+}
+
+// next makes l.rows the next rows, of which there are none at the end. Nothing may refer to the previous ones any more.
+func (l *loopRows) next() error {
+	l.rows, l.kept.N = l.kept, 0
+	if l.ended {
+		return nil
+	}
+	if l.lender != nil && l.lender.Lends() {
+		b, err := l.lender.Borrow(l.size, l.recall)
+		if l.size = min(2*l.size, vector.Size); b != nil {
+			l.rows = b
+		}
+		return err
+	}
+	const prefetch = 50             // as in PostgreSQL
+	var uncharged *vector.Allocator // nil: the fetched rows are charged to the frame, not to an allocator
+	size := min(l.size, prefetch)
+	if l.single {
+		size = 1
+	}
+	l.clear(int(size))
+	first := size
+	if l.probe {
+		first, l.probe = 1, false
+	}
+	n, err := l.cursor.Move(pg.FetchDirection_FETCH_FORWARD, first, l.keep)
+	if err == nil && n == first && first < size {
+		if size = int64(uncharged.Fit(int(size), l.kept)); size > first {
+			_, err = l.cursor.Move(pg.FetchDirection_FETCH_FORWARD, size-first, l.keep)
+		}
+	}
+	l.ended, l.size = int64(l.kept.N) < size, int64(uncharged.Fit(prefetch, l.kept))
+	return err
+}
+
+// clear empties l.kept, and gives it room for n rows.
+func (l *loopRows) clear(n int) {
+	l.kept.N = 0
+	for _, v := range l.kept.Cols {
+		v.Init(v.Type, n)
+	}
+}
+
 // loopOverCursor runs a FOR loop over a cursor. It prefetches rows in batches unless the cursor is named, since the
 // body may then use WHERE CURRENT OF.
 func (f *frame) loopOverCursor(c Cursor, named bool, target int, label string, list []lang.Stmt) (how flow, err error) {
 	around := f.at
 	c.Pin()
 	f.loops = append(f.loops, c)
+	found, fields := false, c.Columns()
+	l := &loopRows{cursor: c, kept: vector.NewBatch(typesOf(fields), 1), size: 10, single: named,
+		probe: slices.ContainsFunc(fields, func(f types.Field) bool { return f.Type.Phys == types.Bytes })}
+	l.keep = func(b *vector.Batch) error {
+		l.kept.AppendRows(b.Cols, b.Selection(nil))
+		return nil
+	}
+	if lender, ok := c.(Lender); ok && !named {
+		l.lender, l.recall = lender, func() { // as when the body commits
+			if b := l.rows; b != l.kept {
+				f.vars[target].row.detach()
+				l.clear(b.Rows())
+				l.kept.AppendRows(b.Cols, b.Selection(nil))
+				l.rows = l.kept
+				f.usage.unchecked += l.kept.HeapBytes()
+			}
+		}
+	}
+	f.usage.fetched = append(f.usage.fetched, l.kept)
 	defer func() {
+		last := len(f.usage.fetched) - 1
+		f.usage.fetched[last], f.usage.fetched = nil, f.usage.fetched[:last]
 		f.vars[target].row.detach()
+		l.rows = l.kept
 		if n := len(f.loops); n > 0 && f.loops[n-1] == c {
 			f.loops = f.loops[:n-1]
 		}
 	}()
-	found, fields := false, c.Columns()
-	kept := vector.NewBatch(typesOf(fields), 1)
-	keep := func(b *vector.Batch) error {
-		kept.AppendRows(b.Cols, b.Selection(nil))
-		return nil
-	}
 	var direct *shape // the loop variable's shape, if it is a record that can take the rows without casts
-	f.usage.fetched = append(f.usage.fetched, kept)
-	defer func() {
-		last := len(f.usage.fetched) - 1
-		f.usage.fetched[last], f.usage.fetched = nil, f.usage.fetched[:last]
-	}()
-	hasStrings := slices.ContainsFunc(fields, func(f types.Field) bool { return f.Type.Phys == types.Bytes })
-	var uncharged *vector.Allocator // nil: the fetched rows are charged to the frame, not to an allocator
-	for size := int64(10); ; size = int64(uncharged.Fit(50, kept)) {
-		if named {
-			size = 1
-		}
+	for {
 		f.vars[target].row.detach()
-		kept.N = 0
-		for _, v := range kept.Cols {
-			v.Init(v.Type, int(size))
-		}
-		first := size
-		if hasStrings && !found { // fetch one row first to estimate the row width
-			first = 1
-		}
-		n, err := c.Move(pg.FetchDirection_FETCH_FORWARD, first, keep)
-		if err == nil && n == first && first < size {
-			if size = int64(uncharged.Fit(int(size), kept)); size > first {
-				_, err = c.Move(pg.FetchDirection_FETCH_FORWARD, size-first, keep)
-				n = int64(kept.N)
-			}
-		}
-		if err != nil {
+		if err := l.next(); err != nil {
 			return next, err
 		}
-		f.usage.unchecked += kept.HeapBytes()
+		f.usage.unchecked += l.kept.HeapBytes()
+		n := l.rows.Rows()
 		if n == 0 {
-			if !found {
-				if err := f.setRow(target, nil, 0, fields); err != nil {
-					return next, err
-				}
-			}
 			break
 		}
-		for i := range int(n) {
+		for k := range n {
 			f.at, found = around, true
+			cols, i := l.rows.Cols[:len(fields)], l.rows.Row(k)
 			if r := f.vars[target].row; direct != nil && r.shape == direct {
-				r.refer(kept.Cols, i)
-			} else if err := f.setRow(target, kept.Cols, i, fields); err != nil {
+				r.refer(cols, i)
+			} else if err := f.setRow(target, cols, i, fields); err != nil {
 				return next, err
 			} else if r != nil && r.shape.accepts(fields) {
 				direct = r.shape
@@ -185,8 +229,10 @@ func (f *frame) loopOverCursor(c Cursor, named bool, target int, label string, l
 				return how, err
 			}
 		}
-		if n < size {
-			break
+	}
+	if !found {
+		if err := f.setRow(target, nil, 0, fields); err != nil {
+			return next, err
 		}
 	}
 	f.at = around

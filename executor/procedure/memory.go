@@ -89,7 +89,7 @@ func heapBytes(v *vector.Vector) int {
 // expressions, which point to those values and may hold results that are just as large.
 func (f *frame) release() {
 	f.usage.space.Close()
-	f.usage, f.result, f.fetching = usage{}, value{}, fetching{}
+	f.usage, f.result, f.fetching, f.first = usage{}, value{}, fetching{}, intoRow{}
 	f.newVariables()
 	for _, p := range f.exprs {
 		if p == nil {

@@ -133,6 +133,15 @@ type Cursor interface {
 	Close()
 }
 
+// Lender is a Cursor that can return the batches of its query without a copy.
+type Lender interface {
+	// Lends reports whether Borrow may be called now. Nobody can then observe how far the query is read ahead.
+	Lends() bool
+	// Borrow advances by up to limit rows and returns them, or nil at the end. They are valid until the cursor calls recall, which
+	// it does once, before it moves again or is closed.
+	Borrow(limit int64, recall func()) (*vector.Batch, error)
+}
+
 // Program is a function compiled for particular argument types.
 type Program struct {
 	*lang.Function

@@ -7,6 +7,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/internal/pgerr"
+	"datapunk/sql/eval"
 	"datapunk/sql/parser"
 	lang "datapunk/sql/plpgsql"
 	"datapunk/types"
@@ -56,18 +57,30 @@ func (f *frame) finish(r *running, err error) error {
 // and the row count. If limit is 0, the statement runs to completion and its rows are discarded.
 func (f *frame) fetchFirst(r *running, limit int64) (first []*vector.Vector, columns []types.Field, n int64, err error) {
 	columns = r.Columns()
-	_, err = r.Fetch(limit, func(b *vector.Batch) error {
-		if limit > 0 && first == nil && b.Rows() > 0 {
-			for _, c := range b.Cols {
-				first = append(first, vector.NewConst(c, b.Row(0)))
-			}
-		}
-		return nil
-	})
-	if err == nil {
+	x := &f.first
+	if x.wanted, x.row = limit > 0, nil; x.receive == nil {
+		x.receive = x.take
+	}
+	if _, err = r.Fetch(limit, x.receive); err == nil {
 		n = r.Rows()
 	}
+	first = x.row
 	return first, columns, n, f.finish(r, err)
+}
+
+// intoRow holds the row that fetchFirst returns, until its next call.
+type intoRow struct {
+	wanted  bool
+	row     []*vector.Vector
+	memory  eval.Registers
+	receive func(*vector.Batch) error // take, bound once
+}
+
+func (x *intoRow) take(b *vector.Batch) error {
+	if x.wanted && b.Rows() > 0 && len(b.Cols) > 0 {
+		x.wanted, x.row = false, x.memory.Load(b.Cols, b.Row(0))
+	}
+	return nil
 }
 
 // intoLimit returns the number of rows to fetch for INTO: two if STRICT must detect a second row, 0 without INTO.

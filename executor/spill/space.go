@@ -92,6 +92,12 @@ func (s *Space) HashingFor(many bool) *Memory {
 	return s.Hashing()
 }
 
+// Empty reports whether the Space holds no memory and has written no file. It then need not be closed, and may serve another
+// statement.
+func (s *Space) Empty() bool {
+	return len(s.open) == 0 && s.blocks.Load() == 0 && !s.large.Load() && s.Memory.Used() == 0
+}
+
 // Close removes the files that are left and gives the memory back.
 func (s *Space) Close() {
 	if s == nil {

@@ -11,7 +11,7 @@ import (
 // query that calls the function, and sends the value in a FunctionCallResponse.
 func (c *Conn) call(ctx context.Context, r *reader) error {
 	oid, ok1 := r.int32()
-	formats, ok2 := r.formats()
+	formats, ok2 := r.formats(nil)
 	if !ok1 || !ok2 {
 		return c.session.Refuse(ctx, errMalformed)
 	}

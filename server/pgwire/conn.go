@@ -55,6 +55,7 @@ type Session interface {
 	Parse(ctx context.Context, name, sql string, params []types.OID) error
 	// Function returns the query that calls a function, and the types of its parameters.
 	Function(oid types.OID) (sql string, params []types.OID, err error)
+	// Bind and SetFormats must keep no reference to statement, formats or values.
 	Bind(ctx context.Context, portal, statement string, formats []int16, values [][]byte) error
 	Statement(name string) ([]*types.Type, []client.Column, error)
 	// SetFormats stores a portal's result formats, and Portal returns them with its columns.
@@ -129,28 +130,29 @@ var errMalformed = pgerr.New(pgerr.ProtocolViolation, "insufficient data left in
 
 // Conn is one connection.
 type Conn struct {
-	net            net.Conn
-	wire           net.Conn // net, for the session's own reads and writes
-	backend        Backend
-	session        Session
-	user, database string           // as asked for
-	tls            *tls.Certificate // of the secured connection, or nil
-	greeted        bool             // the client has had its first ReadyForQuery from another node
-	setup          []string         // the statements that the other node ran before the session stayed here
-	dismissed      bool             // the client has been sent a FATAL error
-	midway         bool             // the client has sent a message since the last ReadyForQuery, so it is not idle
-	in             *bufio.Reader
-	reading        sync.Mutex // guards in while the session is open
-	length         [4]byte    // of message
-	message        []byte
-	refused        error    // why the last message was discarded, or nil
-	values         [][]byte // the current Bind's parameters, pointing into message
-	out            []byte
-	start          int     // offset in out of the message being written
-	current        []int16 // result formats of the portal being executed; nil: text
-	executing      bool    // handling Execute, which sends no RowDescription
-	calling        bool    // handling FunctionCall, whose result is a single value
-	err            error   // the first write error
+	net              net.Conn
+	wire             net.Conn // net, for the session's own reads and writes
+	backend          Backend
+	session          Session
+	user, database   string           // as asked for
+	tls              *tls.Certificate // of the secured connection, or nil
+	greeted          bool             // the client has had its first ReadyForQuery from another node
+	setup            []string         // the statements that the other node ran before the session stayed here
+	dismissed        bool             // the client has been sent a FATAL error
+	midway           bool             // the client has sent a message since the last ReadyForQuery, so it is not idle
+	in               *bufio.Reader
+	reading          sync.Mutex // guards in while the session is open
+	length           [4]byte    // of message
+	message          []byte
+	refused          error    // why the last message was discarded, or nil
+	values           [][]byte // the current Bind's parameters, pointing into message
+	formats, results []int16  // its format codes
+	out              []byte
+	start            int     // offset in out of the message being written
+	current          []int16 // result formats of the portal being executed; nil: text
+	executing        bool    // handling Execute, which sends no RowDescription
+	calling          bool    // handling FunctionCall, whose result is a single value
+	err              error   // the first write error
 	// interrupted is set when a COPY needs no more data from the client.
 	interrupted atomic.Bool
 	binary      []bool
@@ -525,11 +527,11 @@ func (c *Conn) extended(ctx context.Context, kind byte, r *reader) error {
 		c.empty('1')
 	case 'B':
 		portal, ok1 := r.string()
-		statement, ok2 := r.string()
+		statement, ok2 := r.borrowed()
 		if !ok1 || !ok2 {
 			return c.session.Refuse(ctx, errMalformed)
 		}
-		formats, ok := r.formats()
+		formats, ok := r.formats(c.formats)
 		if !ok {
 			return c.session.Refuse(ctx, errMalformed)
 		}
@@ -537,11 +539,11 @@ func (c *Conn) extended(ctx context.Context, kind byte, r *reader) error {
 		if !ok {
 			return c.session.Refuse(ctx, errMalformed)
 		}
-		c.values = values
-		results, ok := r.formats()
+		results, ok := r.formats(c.results)
 		if !ok {
 			return c.session.Refuse(ctx, errMalformed)
 		}
+		c.values, c.formats, c.results = values, formats, results
 		if err := c.session.Bind(ctx, portal, statement, formats, values); err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+	"unsafe"
 )
 
 // reader decodes a message. Each method reports whether enough bytes were left.
@@ -36,17 +37,17 @@ func (r *reader) int32() (int32, bool) {
 	return int32(v), true
 }
 
-// formats reads a list of format codes.
-func (r *reader) formats() ([]int16, bool) {
+// formats reads a list of format codes into a buffer.
+func (r *reader) formats(into []int16) ([]int16, bool) {
 	n, ok := r.int16()
 	if !ok || len(r.b) < 2*n {
 		return nil, false
 	}
 	if n == 1 && r.b[0]|r.b[1] == 0 { // all in text format, the same as no codes
 		r.b = r.b[2:]
-		return nil, true
+		return into[:0], true
 	}
-	out := make([]int16, n)
+	out := slices.Grow(into[:0], n)[:n]
 	for i := range out {
 		v, _ := r.int16()
 		out[i] = int16(v)
@@ -66,6 +67,12 @@ func (r *reader) bytes(n int) ([]byte, bool) {
 func (r *reader) string() (string, bool) {
 	v, ok := r.text()
 	return string(v), ok
+}
+
+// borrowed is string for a caller that keeps no reference to the result, which shares the message's memory.
+func (r *reader) borrowed() (string, bool) {
+	v, ok := r.text()
+	return unsafe.String(unsafe.SliceData(v), len(v)), ok
 }
 
 // text is string without a copy.

@@ -55,7 +55,7 @@ func (s *Session) addPartition(ctx context.Context, table types.OID, key int64) 
 
 func (x *execution) missesPartition() bool {
 	s := x.session
-	return !s.engine.Catalog.IsLatest(x.catalog) && s.kind != login.FragmentWorker && partitions.Missed(&s.envs.partitions, x.catalog, x.plan)
+	return !s.isLatest(x.catalog) && s.kind != login.FragmentWorker && partitions.Missed(&s.envs.partitions, x.catalog, x.plan)
 }
 
 // dumpState implements systable.Env.Dump.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"weak"
 
 	"datapunk/catalog"
 	"datapunk/catalog/store"
@@ -55,7 +54,7 @@ func (l *lifts) rest(k *cachedPlan) {
 		return
 	}
 	if old := l.rested[l.next]; old != nil {
-		old.idle, old.resting = weak.Pointer[execution]{}, false
+		old.idle, old.resting = noExecution, false
 	}
 	l.rested[l.next], k.resting = k, true
 	l.next = (l.next + 1) % maxIdleExecutions

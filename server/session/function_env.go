@@ -15,6 +15,7 @@ import (
 	"datapunk/executor/asof"
 	"datapunk/executor/op"
 	"datapunk/index/column"
+	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/wait"
 	"datapunk/kv"
@@ -332,10 +333,24 @@ func (o operators) LockReferenced(relation types.OID) (catalog.Snapshot, error) 
 	return o.s.snapshot()
 }
 
+// referencedTables lists some tables for which MayLook has succeeded in one version of the catalog.
+type referencedTables struct {
+	version uint64
+	tables  []types.OID
+}
+
+const maxReferencedTables = 32
+
 func (o operators) MayLook(table *desc.Relation) error {
 	snapshot, err := o.s.snapshot()
 	if err != nil {
 		return err
+	}
+	known := &o.s.referenced
+	if known.version != snapshot.Version() || len(known.tables) == maxReferencedTables || !o.s.env.Eval.Uses(optimization.CachedValidation) {
+		known.version, known.tables = snapshot.Version(), known.tables[:0]
+	} else if slices.Contains(known.tables, table.OID) {
+		return nil
 	}
 	refused, _ := snapshot.Memo(lookKey(table.OID), func() any {
 		if s := snapshot.Schema(table.Schema); s != nil && !s.Temp && !privilege.Uses(snapshot, table.Owner, s) {
@@ -348,6 +363,9 @@ func (o operators) MayLook(table *desc.Relation) error {
 		}
 		return nil
 	}).(error)
+	if refused == nil {
+		known.tables = append(known.tables, table.OID)
+	}
 	return refused
 }
 

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -11,9 +10,12 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/procedure"
 	"datapunk/executor/spill"
+	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/server/command/callcmd"
 	"datapunk/server/session/cursor"
+	"datapunk/server/session/plancache"
 	"datapunk/server/session/result"
 	"datapunk/server/session/sqlerror"
 	"datapunk/sql/bind"
@@ -318,12 +320,12 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	}
 	c := &cursor.Declared{Made: s.env.StatementTime}
 	var x *execution
-	i.p.Params = callcmd.TypesOf(params)
+	i.p.Params, i.p.outlives = callcmd.TypesOf(params), true
 	if name == "" && scroll == 'n' {
 		x, err = s.reuse(s.env.Eval.Context, i.p, node, params)
 	} else {
 		if i.named == nil {
-			i.named = &Prepared{sql: i.p.sql, statement: i.p.statement, variables: i.p.variables, cursor: true}
+			i.named = &Prepared{sql: i.p.sql, statement: i.p.statement, variables: i.p.variables, cursor: true, outlives: true}
 		}
 		around := i.named.wrap // a function that computes a parameter may open it too
 		i.named.Params, i.named.wrap = i.p.Params, c.Follow
@@ -350,13 +352,9 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	}
 	c.Open(source{x})
 	name = s.portalName(name)
-	x.env.Params = slices.Clone(x.env.Params) // copy the current values
-	for i, v := range x.env.Params {
-		x.env.Params[i] = vector.NewConst(v, 0)
-	}
 	q := &Portal{prepared: &Prepared{sql: i.p.sql, statement: i.p.statement, Columns: x.columns}, run: x, cursor: c, depth: len(s.savepoints)}
 	s.portals[name] = q
-	return &opened{s, name, q, x.described()}, nil
+	return &opened{s: s, name: name, q: q, columns: x.described()}, nil
 }
 
 // portalName returns name, or generates a unique name if that is empty or taken.
@@ -387,7 +385,7 @@ func (i *inner) openKept(name string, params []*vector.Vector) (procedure.Cursor
 	q.cursor.Cursor = cursor.Over(rows, cursor.Both)
 	name = s.portalName(name)
 	s.portals[name] = q
-	return &opened{s, name, q, result.Fields(q.prepared.Columns)}, nil
+	return &opened{s: s, name: name, q: q, columns: result.Fields(q.prepared.Columns)}, nil
 }
 
 // opened is a function's handle of an open cursor (procedure.Cursor).
@@ -396,6 +394,7 @@ type opened struct {
 	name    string
 	q       *Portal
 	columns []types.Field
+	quiet   *bool // caches plancache.Quiet
 }
 
 func (l language) Cursor(name string) (procedure.Cursor, error) {
@@ -409,7 +408,7 @@ func (l language) Cursor(name string) (procedure.Cursor, error) {
 		q.cursor.Fields = result.Fields(q.prepared.Columns)
 	}
 	if q.opened == nil {
-		q.opened = &opened{l.s, strings.Clone(name), q, q.cursor.Fields}
+		q.opened = &opened{s: l.s, name: strings.Clone(name), q: q, columns: q.cursor.Fields}
 	}
 	return q.opened, nil
 }
@@ -425,6 +424,31 @@ func (o *opened) Move(direction pg.FetchDirection, count int64, out func(*vector
 		where = cursor.Directions[direction]
 	}
 	return o.q.move(o.s.env.Eval.Context, o.name, where, count, out)
+}
+
+// Lends implements procedure.Lender. A serializable transaction would take predicate locks on the rows that it reads ahead.
+func (o *opened) Lends() bool {
+	s, x := o.s, o.q.run
+	if x == nil || s.portals[o.name] != o.q || !o.q.cursor.Streams() || x.fallback != nil || x.ruled != nil ||
+		!s.env.Eval.Uses(optimization.LoopBatches) || s.env.Txn.Options().Isolation == kv.Serializable {
+		return false
+	}
+	if o.quiet == nil {
+		o.quiet = new(plancache.Quiet(x.plan))
+	}
+	return *o.quiet
+}
+
+// Borrow implements procedure.Lender.
+func (o *opened) Borrow(limit int64, recall func()) (rows *vector.Batch, err error) {
+	x := o.q.run
+	x.env.Env.Env.Context, x.oneBatch = o.s.env.Eval.Context, true
+	err = o.q.cursor.Some(limit, func(b *vector.Batch) error {
+		rows = b
+		return nil
+	})
+	x.oneBatch, x.recall = false, recall
+	return rows, err
 }
 
 func (o *opened) Close() {

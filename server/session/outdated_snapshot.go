@@ -94,7 +94,7 @@ func scans(p *plan.Plan, is func(*desc.Relation) bool) (found bool) {
 // so their catalog or snapshot may predate it.
 func (x *execution) followCompression(ctx context.Context, view kv.View) (kv.View, error) {
 	s := x.session
-	if !s.engine.Catalog.IsLatest(x.catalog) && s.kind != login.FragmentWorker {
+	if !s.isLatest(x.catalog) && s.kind != login.FragmentWorker {
 		if now, err := s.snapshot(); err == nil && now.Version() != x.catalog.Version() && scans(x.plan, func(planned *desc.Relation) bool {
 			r := now.Relation(planned.OID)
 			return r != nil && r.Before != nil && r.Before.Copied && r.Since != desc.Pending && r.Storage != x.catalog.Relation(r.OID).Storage

@@ -11,7 +11,6 @@ import (
 	"datapunk/catalog"
 	"datapunk/executor/op"
 	"datapunk/executor/procedure"
-	"datapunk/internal/budget"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
 	"datapunk/kv/shard/placement"
@@ -36,7 +35,6 @@ import (
 	"datapunk/sql/stmt"
 	"datapunk/types"
 	"datapunk/types/datetime"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
@@ -53,6 +51,7 @@ type Prepared struct {
 	others    []*cachedPlan    // for other users or settings
 	shared    *sharedStatement // its entry in the node's cache, or nil
 	customs   plancache.Customs
+	kind      bindKind
 	anyValues bool          // it is being planned generically
 	call      callcmd.Cache // of a CALL in PL/pgSQL, while it does not run
 	made      datetime.Timestamp
@@ -68,6 +67,7 @@ type Prepared struct {
 	explained *explaining         // the EXPLAIN for which it is planned, or nil
 	idle      bool                // it is only explained, not run
 	cursor    bool                // it is read through a cursor
+	outlives  bool                // it is still read after its function has assigned to the variables, so it needs copies of them
 	wrap      wrapping            // wraps its operators, or nil
 	described bool                // its columns may have been described to the client
 	variables procedure.Variables // the enclosing function's variables, which are its parameters, or nil
@@ -84,10 +84,17 @@ type wrapping = func(plan.Node, op.Operator) op.Operator
 
 // values returns the parameter values: the function's variables if there are any, and otherwise given.
 func (p *Prepared) values(given []*vector.Vector) ([]*vector.Vector, error) {
-	if p.variables == nil {
-		return given, nil
+	var err error
+	if p.variables != nil {
+		given, err = p.variables.Values()
 	}
-	return p.variables.Values()
+	if p.outlives { // before planning, since a custom plan has them as constants
+		given = slices.Clone(given)
+		for i, v := range given {
+			given[i] = vector.NewConst(v, 0)
+		}
+	}
+	return given, err
 }
 
 // cachedPlan is a plan for any parameter values. It is valid while its dependencies hold, for one epoch of the session's
@@ -113,7 +120,14 @@ type cachedPlan struct {
 	// many is Prepared.many. resting is set while the plan is in the session's ring of kept executions.
 	many, resting bool
 	// sizes has the row counts, at planning time, of the tables that it may read. It is nil if the plan is best at any size.
-	sizes map[types.OID]float64
+	sizes []tableSize
+	// authorized is the version of the catalog in which the user had the privileges that it needs, or 0.
+	authorized uint64
+}
+
+type tableSize struct {
+	table types.OID
+	rows  float64
 }
 
 const (
@@ -139,6 +153,7 @@ type Portal struct {
 	depth    int              // the number of savepoints when it was created
 	moving   bool             // its cursor is moving, so functions that its query calls may not move or close it
 	over     bool             // the statement has finished, and all its rows were returned
+	direct   bool             // it was bound directly, so its statement and parameters are small enough to keep after it is closed
 	tag      string           // of the statement, once it has begun
 }
 
@@ -324,73 +339,6 @@ func (s *Session) named(name string) (*Prepared, error) {
 	return nil, sqlerror.NoStatement(name)
 }
 
-// Bind makes a portal. formats are 0 for text and 1 for binary: none for all text,
-// one for all, or one each; a nil value is null.
-func (s *Session) Bind(ctx context.Context, portal, statement string, formats []int16, values [][]byte) error {
-	return s.step(ctx, func(ctx context.Context) error {
-		p, err := s.named(statement)
-		if err != nil {
-			return err
-		}
-		s.log.sql, s.log.phase = p.sql, "BIND"
-		s.tracePrepared(p)
-		if len(values) != len(p.Params) {
-			return pgerr.Newf(pgerr.ProtocolViolation, "bind message supplies %d parameters, but prepared statement \"%s\" requires %d", len(values), statement, len(p.Params))
-		}
-		if len(formats) > 1 && len(formats) != len(values) {
-			return pgerr.Newf(pgerr.ProtocolViolation, "bind message has %d parameter formats but %d parameters", len(formats), len(values))
-		}
-		if s.failed && (p.statement == nil || !stmt.EndsBlock(p.statement.Node)) {
-			return sqlerror.Aborted()
-		}
-		if portal != "" && s.portals[portal] != nil {
-			return pgerr.Newf(pgerr.DuplicateCursor, "cursor \"%s\" already exists", portal)
-		}
-		s.borrowColumns(p)
-		q := &Portal{prepared: p, depth: len(s.savepoints), params: p.spare}
-		if p.spare = nil; q.params == nil {
-			q.params = make([]*vector.Vector, len(p.Params))
-			all := make([]vector.Vector, len(p.Params))
-			for i := range all {
-				q.params[i] = &all[i]
-			}
-		}
-		for i, t := range p.Params {
-			t = s.now(t)
-			v := q.params[i]
-			v.Init(t, 1)
-			v.Const = true
-			binary := len(formats) == 1 && formats[0] == 1 || len(formats) > 1 && formats[i] == 1
-			var err error
-			var text []byte // set if the value is in text format
-			mod := int32(-1)
-			if p.mods != nil {
-				mod = p.mods[i]
-			}
-			if err := budget.Check(int64(len(values[i])) * parsing); err != nil {
-				return err
-			}
-			switch {
-			case values[i] == nil:
-				err = format.SetNull(&s.format, t, v, 0)
-			case binary:
-				err = format.ParseBinary(&s.format, t, mod, values[i], v, 0)
-			default:
-				if text, err = s.env.Encoding.Decode(values[i]); err == nil {
-					err = format.ParseText(&s.format, t, mod, string(text), v, 0)
-				}
-			}
-			if err != nil {
-				return s.badParameter(ctx, err, portal, i+1, text)
-			}
-		}
-		s.closePortal(portal)
-		s.portals[portal] = q
-		s.countRun(p)
-		return nil
-	})
-}
-
 // countRun counts a run or an EXPLAIN of a statement with parameter values.
 func (s *Session) countRun(p *Prepared) {
 	if p.runs++; s.planning().generic {
@@ -404,7 +352,7 @@ func (s *Session) SetFormats(ctx context.Context, portal string, formats []int16
 	if cols := q.prepared.Columns; cols != nil && len(formats) > 1 && len(formats) != len(cols) {
 		return s.fail(ctx, pgerr.Newf(pgerr.ProtocolViolation, "bind message has %d result formats but query has %d columns", len(formats), len(cols)))
 	}
-	q.formats = formats
+	q.formats = append(q.formats[:0], formats...)
 	return nil
 }
 
@@ -475,11 +423,13 @@ func (s *Session) reuse(ctx context.Context, p *Prepared, node *pg.Node, params 
 	if err != nil {
 		return nil, err
 	}
-	if p.described && !slices.EqualFunc(p.Columns, x.columns, result.SameColumn) {
+	if p.described && !x.conforms && !slices.EqualFunc(p.Columns, x.columns, result.SameColumn) {
 		x.close()
 		return nil, sqlerror.ChangedResult()
 	}
-	x.of, x.began = p, s.engine.Now()
+	if x.of, x.conforms = p, p.described; !x.steady || x.metered != nil {
+		x.began = s.engine.Now()
+	}
 	return x, nil
 }
 
@@ -560,7 +510,7 @@ func (s *Session) keepPlan(p *Prepared, made *plan.Plan, result *resultcache.Que
 	}
 	p.cached = &cachedPlan{plan: made, result: result, depends: s.dependenciesOf(snapshot), placement: s.engine.Placement(), epoch: s.vars.Epoch(), user: s.env.User.OID,
 		releases: s.engine.Maintenance.IndexReleases.Load(), unforced: s.unforced, runs: runs, left: runs, repeats: plancache.Reopenable(made) && !p.cursor, many: p.many}
-	if !plancache.ParamIndependent(made) {
+	if !plancache.ParamIndependent(made) && !plancache.ByKeys(made) {
 		p.cached.measure(s.statistics(snapshot))
 	}
 	s.sharePlan(p)
@@ -578,11 +528,11 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	if err != nil {
 		return nil, err
 	}
-	if !s.holds(&k.depends, snapshot) || s.engine.Placement() != k.placement || s.masksOutdated(snapshot) || s.outdatedSnapshot(snapshot) != 0 || s.env.ReadOnly && txnmode.Writes(snapshot, k.plan.Needs) || k.outgrown(s.statistics(snapshot)) ||
-		s.engine.Maintenance.IndexReleases.Load() != k.releases {
+	if !s.holds(&k.depends, snapshot) || s.engine.Placement() != k.placement || s.masksOutdated(snapshot) || s.outdatedSnapshot(snapshot) != 0 || s.env.ReadOnly && txnmode.Writes(snapshot, k.plan.Needs) ||
+		k.sizes != nil && k.outgrown(s.statistics(snapshot)) || s.engine.Maintenance.IndexReleases.Load() != k.releases {
 		return nil, partitions.ErrMoved
 	}
-	if err := s.checkPrivileges(snapshot, k.plan.Needs); err != nil {
+	if err := s.authorize(k, snapshot); err != nil {
 		return nil, err
 	}
 	if params, err = p.values(params); err != nil {
@@ -597,10 +547,10 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	}
 	x, profile := k.idle.Value(), s.newProfile(p.sql, k.plan)
 	if x != nil && x.catalog.Version() != snapshot.Version() { // operators keep their catalog
-		x, k.idle = nil, weak.Pointer[execution]{}
+		x, k.idle = nil, noExecution
 	}
 	if x != nil && !profile.Instrumented() {
-		k.idle = weak.Pointer[execution]{}
+		k.idle = noExecution
 		err = x.prepare(ctx, params)
 	} else {
 		x, err = s.execute(ctx, snapshot, k.plan, params, profile.Wrap(p.wrap))
@@ -613,7 +563,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 		return nil, partitions.ErrMoved
 	}
 	s.lifts.counts.hits.Add(1)
-	if x.result.query, x.audit.source = k.result, p; p.statement != nil {
+	if x.result.query, x.audit.source, x.steady = k.result, p, k.sizes == nil; p.statement != nil {
 		x.listing.Statement = p.statement.Node
 	}
 	if x.parts, x.profile = parts, profile; k.repeats && !profile.Instrumented() && !s.engine.crowded() &&
@@ -623,28 +573,41 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	return x, nil
 }
 
+// authorize checks the privileges that a cached plan needs. Unless secrets are concealed or an older copy of the database is read,
+// they depend only on the catalog, and are checked once for each of its versions.
+func (s *Session) authorize(k *cachedPlan, snapshot catalog.Snapshot) error {
+	if s.current().conceals || s.env.InBranch() || s.past.At != 0 || !s.env.Eval.Uses(optimization.CachedValidation) {
+		return s.checkPrivileges(snapshot, k.plan.Needs)
+	}
+	if k.authorized != snapshot.Version() {
+		if err := s.checkPrivileges(snapshot, k.plan.Needs); err != nil {
+			return err
+		}
+		k.authorized = snapshot.Version()
+	}
+	return nil
+}
+
 // measure records the sizes of the tables that a plan may read.
 func (k *cachedPlan) measure(now tablestats.Provider) {
-	k.sizes = map[types.OID]float64{}
+	var tables []types.OID
 	for _, u := range slices.Concat(k.plan.Uses, k.plan.Parts) {
-		k.sizes[u.Relation] = now.Rows(u.Relation)
+		tables = append(tables, u.Relation)
 	}
 	for _, a := range k.plan.Choices {
-		for _, oid := range a.Leaves {
-			k.sizes[oid] = now.Rows(oid)
-		}
+		tables = append(tables, a.Leaves...)
+	}
+	slices.Sort(tables)
+	k.sizes = []tableSize{}
+	for _, oid := range slices.Compact(tables) {
+		k.sizes = append(k.sizes, tableSize{oid, now.Rows(oid)})
 	}
 }
 
 // outgrown reports whether a table has grown so much since planning that another plan may be far better.
 func (k *cachedPlan) outgrown(now tablestats.Provider) bool {
 	const few = 100
-	for oid, rows := range k.sizes {
-		if now.Rows(oid) > 2*rows+few {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(k.sizes, func(then tableSize) bool { return now.Rows(then.table) > 2*then.rows+few })
 }
 
 // trial returns a copy of p for a plan that is only examined. Its operators are not wrapped.
@@ -708,7 +671,9 @@ func (s *Session) closePortal(name string) {
 		if q.cursor != nil {
 			q.cursor.Close()
 		}
-		delete(s.portals, name)
+		if delete(s.portals, name); q.direct && q.over && q.cursor == nil {
+			q.run, s.sparePortal = nil, q
+		}
 	}
 }
 

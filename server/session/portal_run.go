@@ -25,7 +25,7 @@ func (s *Session) runPortal(ctx context.Context, name string, q *Portal, limit i
 	case q.over:
 		return result.WithCount(q.tag, 0), false, nil
 	case q.cursor == nil && (limit == 0 || q.prepared.Columns == nil):
-		if !parser.IsQuery(node) {
+		if q.prepared.kind != plainQuery && !parser.IsQuery(node) {
 			q.over, s.bound = true, q
 			defer func() { s.bound = nil }()
 			q.tag, err = s.run(ctx, q.prepared.sql, q.prepared.statement)

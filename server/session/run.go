@@ -142,6 +142,14 @@ type execution struct {
 	profile  *profile.Profile  // nil unless traced, observed or under auto_explain
 	result   resultUse
 	audit    queryAudit
+	// functions caches Session.functions for catalog, and may be nil.
+	functions  *function.Registry
+	steady     bool // its plan is cached, and suits all parameter values
+	conforms   bool // its columns were compared with those that the client was told
+	keepsSpace bool // env.Space is still open from the last run, and empty
+	// oneBatch ends a fetch after its first batch. recall, if not nil, must be called before that batch is overwritten.
+	oneBatch bool
+	recall   func()
 	// unreadable is why the plan can be explained but not run, or nil.
 	unreadable error
 	// firstOnly is set if the caller takes one row and discards the others.
@@ -430,19 +438,31 @@ func (x *execution) prepare(ctx context.Context, params []*vector.Vector) error 
 		return err
 	}
 	*x.env.Env.Env = s.env.Eval
-	x.env.Env.Env.Context, x.env.Env.Env.Functions, x.env.Env.Env.Routines = ctx, s.functions(x.catalog), &x.calls
+	functions := x.functions
+	if recording := s.lifts.reads != nil; functions == nil || recording {
+		if functions = s.functions(x.catalog); !recording {
+			x.functions = functions
+		}
+	}
+	x.env.Env.Env.Context, x.env.Env.Env.Functions, x.env.Env.Env.Routines = ctx, functions, &x.calls
 	x.env.Params, x.env.Txn, x.env.View, x.env.Changed, x.env.OwnCommands = params, s.env.Txn, read, 0, nil
-	x.env.Space = s.space()
+	if x.keepsSpace && s.task() == nil {
+		s.configure(x.env.Space)
+	} else {
+		x.env.Space = s.space()
+	}
+	x.keepsSpace = false
 	x.batches.Begin(x.env.Space.Memory)
 	x.env.Execution++
-	x.env.ReadCommitted, x.env.LockTimeout = s.env.Txn.Options().Isolation == kv.ReadCommitted, s.current().lockTimeout
+	isolation := s.env.Txn.Options().Isolation
+	x.env.ReadCommitted, x.env.LockTimeout = isolation == kv.ReadCommitted, s.current().lockTimeout
 	x.env.Replica = s.current().replica
 	x.view, x.rows, x.ended, x.stopped, x.opened = view, 0, false, false, false
 	if x.metered = nil; s.current().hooks.Kinds&ext.NestedQueries != 0 {
 		x.metered, x.planning = new(s.meter().Read()), 0
 	}
 	s.env.Queried, s.active = true, append(s.active, x)
-	if x.env.View, err = x.followCompression(ctx, read); err == nil && s.env.Txn.Options().Isolation == kv.Serializable {
+	if x.env.View, err = x.followCompression(ctx, read); err == nil && isolation == kv.Serializable {
 		if err = partitions.ReadFuture(ctx, x.catalog, x.plan, x.view); err == nil {
 			err = incremental.ReadHeaders(ctx, x.catalog, x.plan.Uses, x.view)
 		}
@@ -508,6 +528,7 @@ func (x *execution) first(limit int64, out func(*vector.Batch) error) (ended boo
 }
 
 func (x *execution) run(limit int64, whole bool, out func(*vector.Batch) error) (ended bool, err error) {
+	x.recallBatch()
 	calls := x.session.calls
 	defer calls.Activate(calls.Activate(x.completeView()))
 	x.session.pulling = append(x.session.pulling, x)
@@ -528,6 +549,14 @@ func (x *execution) run(limit int64, whole bool, out func(*vector.Batch) error) 
 		}
 	}
 	return ended, err
+}
+
+// recallBatch takes back the batch that a loop has borrowed, if any.
+func (x *execution) recallBatch() {
+	if recall := x.recall; recall != nil {
+		x.recall = nil
+		recall()
+	}
 }
 
 func (x *execution) endPull() {
@@ -567,7 +596,7 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 	given := int64(0)
 	x.stopped = false
 	x.env.Fetches++
-	for !x.ended && (limit == 0 || given < limit) {
+	for !x.ended && (limit == 0 || given < limit) && !(x.oneBatch && given > 0) {
 		budget := int64(vector.Size)
 		if limit > 0 {
 			budget = min(budget, limit-given)
@@ -629,6 +658,7 @@ func (x *execution) tag() string { return result.Tag(x.plan.Command, x.env.Chang
 
 // shut closes the operators.
 func (x *execution) shut() {
+	x.recallBatch()
 	for _, set := range x.inner {
 		set.end()
 	}
@@ -651,21 +681,26 @@ func (x *execution) close() {
 	if at := slices.Index(x.session.active, x); at >= 0 {
 		x.session.active = slices.Delete(x.session.active, at, at+1)
 	}
-	x.env.Space.Close()
+	// Queued events may still use the environment, and what they charged to an open Space would never be released.
+	s := x.session
+	x.keepsSpace = x.keeper != nil && (x.ended || x.stopped) && s.task() == nil && s.checks.Immediate.Empty() && !s.checks.Pending() && x.env.Space.Empty()
+	if !x.keepsSpace {
+		x.env.Space.Close()
+	}
 	x.releaseView()
 	p := x.of
 	if p != nil && x.session.calls.Depth() > 0 && (x.ended || x.stopped) {
 		x.observeNested(p)
 	}
-	if x.of = nil; p != nil && len(x.env.Params) > 0 && x.session.engine.Now()-x.began > longRun && !plancache.ParamIndependent(x.plan) {
+	if x.of = nil; p != nil && !x.steady && len(x.env.Params) > 0 && x.session.engine.Now()-x.began > longRun && !plancache.ParamIndependent(x.plan) {
 		p.slow, p = x.env.Params, nil
 	}
 	if k := x.keeper; k != nil {
-		if x.keeper = nil; (x.ended || x.stopped) && k.idle.Value() == nil && !x.env.Space.WasLarge() {
+		if x.keeper = nil; (x.ended || x.stopped) && (k.idle == noExecution || k.idle.Value() == nil) && !x.env.Space.WasLarge() {
 			if k.many {
 				x.session.lifts.rest(k)
 			}
-			if x.self.Value() == nil {
+			if x.self == noExecution {
 				x.self = weak.Make(x)
 			}
 			if k.idle = x.self; p != nil && p.variables == nil && !p.fromSQL && !slices.ContainsFunc(x.env.Params, long) {
@@ -674,6 +709,8 @@ func (x *execution) close() {
 		}
 	}
 }
+
+var noExecution weak.Pointer[execution]
 
 // long reports whether a parameter vector is too large to keep for reuse.
 func long(v *vector.Vector) bool { return v.HeapBytes() > 64<<10 }

@@ -22,6 +22,7 @@ import (
 	"sync/atomic"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/executor/agenda"
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
@@ -92,6 +93,8 @@ type Session struct {
 	style        datetime.Style
 	random       *rand.Rand // replaced by setseed
 	lifts        lifts
+	latest       store.LatestCache // cleared with each transaction, so that an idle session keeps no old catalog
+	referenced   referencedTables
 	settingsNow  current
 	plans        planning
 	hinting      hinting.State
@@ -132,10 +135,11 @@ type Session struct {
 	localWriter atomic.Bool     // writesOnFollower, for other goroutines
 	exported    *snapshots.Loan // by a replication connection's new slot, or nil
 
-	statements map[string]*Prepared
-	stored     budget.Growth // the memory charged for statements
-	portals    map[string]*Portal
-	unnamed    int // counter for generated portal names
+	statements  map[string]*Prepared
+	stored      budget.Growth // the memory charged for statements
+	portals     map[string]*Portal
+	sparePortal *Portal // a closed unnamed portal for the next Bind, or nil
+	unnamed     int     // counter for generated portal names
 
 	positions parser.Positions // in the last long text that was bound: a script, or the body of a function
 

@@ -18,6 +18,7 @@ import (
 	"datapunk/server/session/message"
 	"datapunk/server/session/resultcache"
 	"datapunk/server/session/txnmode"
+	"datapunk/sql/conceal"
 )
 
 // current caches the parsed values of the settings that every statement needs. It is rebuilt when any setting changes.
@@ -42,6 +43,7 @@ type current struct {
 	unsecured         bool          // row_security is off
 	unmasked          bool          // dynamic masking is off
 	maskByDefault     bool
+	conceals          bool // secrets may be concealed; see concealsSecrets
 	ownCatalog        bool // datapunk.catalog_visibility is own
 	custom            bool // plan_cache_mode forces custom plans
 	logging           message.Logging
@@ -82,6 +84,8 @@ func (s *Session) current() *current {
 	c.resultCache = setting.ResultCache.In(s)
 	c.unmasked, c.maskByDefault = s.Setting(mask.EnabledSetting) == "off", s.Setting(mask.ByDefaultSetting) == "on"
 	c.ownCatalog = s.Setting(visible.Setting) == "own"
+	conceals, _ := s.vars.Lookup(conceal.Setting)
+	c.conceals = conceals == "on"
 	c.priority = s.Setting(governor.Priority)
 	c.loadControl, _ = strconv.ParseInt(s.Setting(governor.LoadControl), 10, 64)
 	c.hooks = hooks.Wanted(&s.envs.hooks)

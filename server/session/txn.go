@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/asof"
 	"datapunk/executor/tally"
+	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
@@ -78,7 +79,7 @@ func (s *Session) begin() {
 	if t := s.coordinated(); t != nil {
 		t.Coordinate()
 	}
-	if latest, err := s.engine.Catalog.Latest(s.env.Database.OID); err == nil { // the session may have started while ALTER DATABASE changed it
+	if latest, err := s.latestCatalog(); err == nil { // the session may have started while ALTER DATABASE changed it
 		if d, ok := latest.Get(desc.ClassDatabase, s.env.Database.OID).(*desc.Database); ok {
 			s.env.Eval.DefaultCollation, s.env.Eval.Ctype = d.Collation, d.CtypeKinds()
 		}
@@ -137,8 +138,22 @@ func (s *Session) visibleCatalog() (catalog.Snapshot, error) {
 		}
 		return s.withLeaving(s.env.CatalogChanges.Snapshot()), nil
 	}
-	latest, err := s.engine.Catalog.Latest(s.env.Database.OID)
+	latest, err := s.latestCatalog()
 	return s.withLeaving(latest), err
+}
+
+// latestCatalog returns the newest committed catalog. That takes one comparison while no catalog changes.
+func (s *Session) latestCatalog() (catalog.Snapshot, error) {
+	if !s.env.Eval.Uses(optimization.CachedValidation) {
+		return s.engine.Catalog.Latest(s.env.Database.OID)
+	}
+	return s.engine.Catalog.LatestCached(&s.latest, s.env.Database.OID)
+}
+
+// isLatest reports whether a snapshot of the session's database is the newest committed one.
+func (s *Session) isLatest(snapshot catalog.Snapshot) bool {
+	latest, err := s.latestCatalog()
+	return err == nil && latest.Version() == snapshot.Version()
 }
 
 // changes returns the transaction's catalog writer, and creates it on first use.
@@ -242,6 +257,7 @@ func (s *Session) end() {
 		}
 	}
 	s.setTxnTimeout(0)
+	s.latest.Clear()
 	if s.ticket != nil {
 		s.engine.load.Leave(s.ticket)
 	}

@@ -12,13 +12,19 @@ const spareShare = 8
 
 // space returns a new statement's memory account and temporary file space.
 func (s *Session) space() *spill.Space {
+	space := &spill.Space{Memory: cmp.Or(s.task().Memory(), s.memory).Child(), Files: &s.files}
+	s.configure(space)
+	return space
+}
+
+// configure gives a Space the current limits.
+func (s *Session) configure(space *spill.Space) {
 	c := s.current()
 	s.applyFileSettings()
-	space := &spill.Space{Memory: cmp.Or(s.task().Memory(), s.memory).Child(), WorkMem: c.workMem, HashMem: c.hashMem, Helpers: int(c.gather), Rows: s.engine.SpillRows, Files: &s.files}
+	space.WorkMem, space.HashMem, space.Helpers, space.Rows, space.Spare = c.workMem, c.hashMem, int(c.gather), s.engine.SpillRows, 0
 	if !c.limited {
 		space.Spare = s.engine.Memory.Limit() / spareShare
 	}
-	return space
 }
 
 func (s *Session) applyFileSettings() {

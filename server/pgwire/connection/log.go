@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -93,7 +94,7 @@ func (l *loggedSession) OnErrorSent(e *pgerr.Error) {
 
 // run does one step of a client's, and logs it where that is wanted: a statement before it runs by its kind, and all
 // steps afterwards by the time they took. text gives what there is to show; that of a portal is known when it is bound.
-func (l *loggedSession) run(what string, runs bool, text func() (sql, detail string), do func() error) error {
+func (l *loggedSession) run(step step, runs bool, text func() (sql, detail string), do func() error) error {
 	want := l.Logging()
 	if !want.Times() {
 		l.idle = false
@@ -101,9 +102,10 @@ func (l *loggedSession) run(what string, runs bool, text func() (sql, detail str
 			return err
 		}
 		sql, detail := text() // of a SET, which has changed that
-		l.timed(what, false, l.Took(), sql, detail)
+		l.timed(step.String(), false, l.Took(), sql, detail)
 		return nil
 	}
+	what := step.String()
 	sql, detail := text()
 	shown := runs && want.Kind > stmt.None && l.Kind(sql) <= want.Kind
 	if shown {
@@ -138,16 +140,24 @@ func (l *loggedSession) timed(what string, shown bool, took time.Duration, sql, 
 	l.log(e, "")
 }
 
-func named(what, name string) string {
-	if name == "" {
-		name = "<unnamed>"
+// step names a message in the log. Its text is only built for a line that is written.
+type step struct {
+	what, name string
+	named      bool
+}
+
+func named(what, name string) step { return step{what, name, true} }
+
+func (s step) String() string {
+	if !s.named {
+		return s.what
 	}
-	return what + " " + name
+	return s.what + " " + cmp.Or(s.name, "<unnamed>")
 }
 
 // Simple runs the statements of a text (pgwire.Session).
 func (l *loggedSession) Simple(ctx context.Context, sql string) error {
-	return l.run("statement", true, func() (string, string) { return sql, l.Executed(sql) }, func() error { return l.Session.Simple(ctx, sql) })
+	return l.run(step{what: "statement"}, true, func() (string, string) { return sql, l.Executed(sql) }, func() error { return l.Session.Simple(ctx, sql) })
 }
 
 // Parse prepares a statement (pgwire.Session).

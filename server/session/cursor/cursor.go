@@ -169,6 +169,18 @@ func (c *Cursor) Move(direction Direction, count int64, out Out) (int64, error) 
 	return c.seek(c.at, out) // the current row again
 }
 
+// Streams reports whether the cursor passes on the batches of its source, without storing rows or keys.
+func (c *Cursor) Streams() bool { return c.kept == nil && c.key == nil }
+
+// Some advances a cursor that streams by up to n rows, for a source that may return fewer although it has not ended.
+func (c *Cursor) Some(n int64, out Out) error {
+	_, err := c.pass(n, out)
+	if !c.ended {
+		c.at = c.have
+	}
+	return err
+}
+
 // keep starts storing the rows that are read.
 func (c *Cursor) keep() { c.kept = newKept(c.source, c.have, c.key != nil) }
 

@@ -2,8 +2,10 @@ package plancache
 
 import (
 	"reflect"
+	"slices"
 
 	"datapunk/planner/plan"
+	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
@@ -48,6 +50,55 @@ func ParamIndependent(p *plan.Plan) bool {
 		return true
 	}
 	return same(p.Root) || p.Command == logical.Select && plannedRemotely(p.Root)
+}
+
+// ByKeys reports whether a plan reads one table by a list of complete unique keys, as for (a, b) IN (($1, $2), ($3, $4)). Its
+// cost then depends neither on the parameter values nor on the size of the table.
+func ByKeys(p *plan.Plan) bool {
+	ok := len(p.Subplans)+len(p.CTEs) == 0
+	plan.Walk(p.Root, func(n plan.Node) {
+		switch n := n.(type) {
+		case *plan.Project, *plan.Filter, *plan.Sort, *plan.LockRows, *plan.Update, *plan.Delete:
+		case *plan.Scan:
+			ok = ok && listsKeys(n)
+		default:
+			ok = false
+		}
+	})
+	return ok
+}
+
+func listsKeys(n *plan.Scan) bool {
+	if n.Index == nil || n.Index == plan.TIDIndex || !n.Index.Index.Unique || !n.Index.Index.Immediate {
+		return false
+	}
+	incomplete := func(r plan.Range) bool {
+		columns := len(r.Keys)
+		if _, listed := r.In.(*expr.Array); listed {
+			columns++
+		}
+		return columns < len(n.Index.Index.Keys) || slices.Contains(r.Keys, nil)
+	}
+	return n.Ranges == nil && !incomplete(n.Range) || n.Ranges != nil && !slices.ContainsFunc(n.Ranges, incomplete)
+}
+
+// Quiet reports whether a plan only scans, filters and sorts the columns of a table, and can neither fail for a row nor observe
+// the session's state. Nobody can then notice when its rows are computed.
+func Quiet(p *plan.Plan) bool {
+	ok := len(p.Subplans)+len(p.CTEs) == 0
+	plan.Walk(p.Root, func(n plan.Node) {
+		switch n := n.(type) {
+		case *plan.Scan, *plan.Sort, *plan.BitmapOp, *plan.Filter:
+		case *plan.Project:
+			ok = ok && !n.Sets
+		default:
+			ok = false
+		}
+		plan.Expressions(n, func(e expr.Expr) {
+			ok = ok && eval.Quiet(e) && !expr.Calls(e, func(f *function.Func) bool { return f.Volatility != function.Immutable })
+		})
+	})
+	return ok
 }
 
 // plannedRemotely reports whether a PostgreSQL server runs a whole query on one table. It receives the parameters as literals.
@@ -148,5 +199,5 @@ func reopenable(p *plan.Plan, n plan.Node) bool {
 
 // Shareable reports whether other sessions may run a plan. It must not have been chosen for one session's parameter values or hints.
 func Shareable(p *plan.Plan) bool {
-	return p.Asked == nil && p.Observers == nil && StableEstimates(p) && Reopenable(p) && (len(p.Weighed) == 0 || ParamIndependent(p))
+	return p.Asked == nil && p.Observers == nil && StableEstimates(p) && Reopenable(p) && (len(p.Weighed) == 0 || ParamIndependent(p) || ByKeys(p))
 }
