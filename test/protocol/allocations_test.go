@@ -21,9 +21,9 @@ var shortTransactions = []struct {
 	statements []string
 	limits     map[string]float64
 }{
-	{"read", []string{"SELECT balance FROM account WHERE id = $1"}, map[string]float64{"simple": 4, "unnamed": 6, "prepared": 6}},
+	{"read", []string{"SELECT balance FROM account WHERE id = $1"}, map[string]float64{"simple": 2, "unnamed": 2, "prepared": 1}},
 	{"transfer", []string{"BEGIN", "UPDATE account SET balance = balance + 1 WHERE id = $1", "SELECT balance FROM account WHERE id = $1",
-		"INSERT INTO history VALUES ($1, now())", "END"}, map[string]float64{"simple": 16, "unnamed": 26, "prepared": 24}},
+		"INSERT INTO history VALUES ($1, now())", "END"}, map[string]float64{"simple": 10, "unnamed": 13, "prepared": 6}},
 }
 
 func startAccounts(t testing.TB) *nodetest.Node {
