@@ -370,13 +370,18 @@ func end(floor kv.Timestamp) uint64 {
 // counter is still the same, since it could otherwise be stale.
 type Marks [cacheShards]uint64
 
-// Room reports whether the cache has room for read-ahead, judging by whether key's shard is less than three quarters
-// full. If so, it returns the commit counters of all shards, which the caller passes to Add with each row it reads.
+// hasRoom reports whether rows that are read ahead can be added without evicting others.
+func (s *cacheShard) hasRoom() bool {
+	return s.size < s.limit/4*3 || s.live() < s.limit/3*2 && s.mostReplacedLog() != noLog
+}
+
+// Room reports whether the cache has room for read-ahead, judging by key's shard.
+// If so, it returns the commit counters of all shards, which the caller passes to Add with each row it reads.
 func (c *Cache) Room(key []byte) (marks *Marks, room bool) {
 	c.mark(key)
 	s, _ := c.shard(key)
 	s.RLock()
-	room = s.size < s.limit/4*3
+	room = s.hasRoom()
 	s.RUnlock()
 	if !room {
 		return nil, false
@@ -402,13 +407,16 @@ func (c *Cache) Add(key []byte, marks *Marks, v *Version, floor kv.Timestamp) (m
 	s.Lock()
 	defer s.Unlock()
 	i, place := s.find(key, hash)
-	if place != 0 || s.size >= s.limit {
-		return place == 0, s.size < s.limit
+	if room := s.size < s.limit || s.hasRoom(); place != 0 || !room {
+		return place == 0, room
 	}
 	if s.commits != marks[hash%cacheShards] {
 		return true, true
 	}
 	s.put(hash, i, 0, s.append(s.admit(key, hash, 0), key, v, end(floor)), stateUnread)
+	if s.full() && s.mostReplacedLog() != noLog {
+		s.trim()
+	}
 	return true, true
 }
 

@@ -149,6 +149,8 @@ func (s *cacheShard) trim() {
 	for n := 0; n < sweepsPerInsert && s.full(); n++ {
 		if s.size > s.limit+s.limit/4+maxCached { // eviction by policy is not keeping up with insertions
 			s.sweep(s.victimLog(), dropAll)
+		} else if log := s.mostReplacedLog(); log != noLog {
+			s.sweep(log, keepAll)
 		} else {
 			s.sweep(s.victimLog(), (*cacheShard).byPolicy)
 		}
@@ -158,6 +160,30 @@ func (s *cacheShard) trim() {
 			s.sweep(log, keepAll)
 		}
 	}
+}
+
+// live returns the bytes of the records that are the newest of their keys.
+func (s *cacheShard) live() int {
+	return s.logs[mainLog].live + s.logs[probationLog].live + s.logs[pinnedLog].live
+}
+
+// mostReplacedLog returns the log that has the most replaced records, if these take over a fifth of the shard, or else
+// noLog. Compacting it copies about two records for each that is written, which costs far less than reading an evicted row again.
+func (s *cacheShard) mostReplacedLog() int {
+	best, most, total := noLog, 0, 0
+	for log := range s.logs {
+		l := &s.logs[log]
+		if n := len(l.chunks); n > 1 {
+			replaced := l.size - l.live - (cap(l.chunks[n-1]) - len(l.chunks[n-1]))
+			if total += replaced; replaced > most {
+				best, most = log, replaced
+			}
+		}
+	}
+	if total <= s.limit/5+2*s.chunkSize() {
+		return noLog
+	}
+	return best
 }
 
 // victimLog chooses the log (main, probation or pinned) from whose oldest chunk a full shard evicts next.
