@@ -9,6 +9,7 @@ import (
 	"datapunk/internal/optimization"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -103,14 +104,21 @@ func (w *tableWriter) batchesAction(child *desc.Relation, def *desc.ForeignKey) 
 	}
 	var ordered func(*desc.Relation) bool
 	ordered = func(r *desc.Relation) bool {
-		for _, oid := range r.Children {
-			if ordered(w.catalog.Relation(oid)) {
-				return true
-			}
-		}
-		return r.OID == def.Target || len(r.Triggers)+len(r.Rules) > 0
+		return r.OID == def.Target || slices.ContainsFunc(r.Children, func(oid types.OID) bool { return ordered(w.catalog.Relation(oid)) })
 	}
-	return !ordered(child) && !slices.ContainsFunc(child.ForeignKeys, func(f desc.ForeignKey) bool { return f.Target == def.Target && f.OID != def.OID })
+	return !ordered(child) && !w.reachesTrigger(child, map[types.OID]bool{}) && !w.reachesTrigger(w.Table.Desc, map[types.OID]bool{}) &&
+		!slices.ContainsFunc(child.ForeignKeys, func(f desc.ForeignKey) bool { return f.Target == def.Target && f.OID != def.OID })
+}
+
+// reachesTrigger reports whether a table, or one that references it at any depth, has a trigger or rule. seen has the tables
+// that were already visited.
+func (w *tableWriter) reachesTrigger(r *desc.Relation, seen map[types.OID]bool) bool {
+	if r == nil || seen[r.OID] {
+		return false
+	}
+	seen[r.OID] = true
+	return len(r.Triggers)+len(r.Rules) > 0 ||
+		slices.ContainsFunc(slices.Concat(r.Children, r.References), func(oid types.OID) bool { return w.reachesTrigger(w.catalog.Relation(oid), seen) })
 }
 
 // oldKeys returns the parameters of a batched referential action: the old key of each event, which is its last width
