@@ -30,6 +30,9 @@ bench-dbt: build ## the statements of a dbt run on ROWS (1000000) rows, against 
 bench-restore: build ## COPY, ADD PRIMARY KEY, CREATE INDEX and a foreign key, as in a dump, against PostgreSQL 18: ratios (needs micromamba)
 	@bench/restore.sh
 
+bench-changes: build ## cascades, ADD PRIMARY KEY, CREATE INDEX, a bulk DELETE and its VACUUM, against PostgreSQL 18: ratios, and CPU time until idle (needs micromamba)
+	@bench/changes.sh
+
 bench-indexes: build ## size, build, insert and query time of each index method on ROWS (5000000) rows, against PostgreSQL 18 (needs micromamba)
 	@bench/indexes.sh
 
