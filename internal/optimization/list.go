@@ -128,6 +128,9 @@ const (
 	EagerMaintenance
 	IndexFromSegments
 	SegmentReuse
+	NarrowDelete
+	KeyAsIndex
+	SpanRewrite
 	TypedLiterals
 
 	// Caches.
@@ -263,6 +266,9 @@ var names = [count]string{
 	EagerMaintenance:         "eager-maintenance",
 	IndexFromSegments:        "index-from-segments",
 	SegmentReuse:             "segment-reuse",
+	NarrowDelete:             "narrow-delete",
+	KeyAsIndex:               "key-as-index",
+	SpanRewrite:              "span-rewrite",
 	TypedLiterals:            "typed-literals",
 	AutoParameterization:     "auto-parameterization",
 	AdaptiveParameterization: "adaptive-parameterization",
