@@ -191,7 +191,9 @@ func (s *Store) Empty(span kv.Span) bool {
 func (s *Store) ExciseSpan(ctx context.Context, span kv.Span) error {
 	s.checkpointMu.RLock()
 	defer s.checkpointMu.RUnlock()
-	return Wrap("excise", s.Excise(ctx, pebble.KeyRange{Start: AppendBare(nil, span.Start), End: AppendBare(nil, span.End)}))
+	keys := pebble.KeyRange{Start: AppendBare(nil, span.Start), End: AppendBare(nil, span.End)}
+	s.announceRange(keys.Start, keys.End)
+	return Wrap("excise", s.Excise(ctx, keys))
 }
 
 // RewriteFile compacts the live part of an sstable, so that the file becomes obsolete.

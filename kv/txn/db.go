@@ -304,8 +304,14 @@ func (db *DB) Vacuum(ctx context.Context, spans ...kv.Span) (kv.VacuumStats, err
 
 // Compact implements kv.DB.
 func (db *DB) Compact(ctx context.Context, spans ...kv.Span) error {
-	return db.pipeline.Space.Compact(ctx, spans...)
+	if err := db.pipeline.Space.Compact(ctx, spans...); err != nil {
+		return err
+	}
+	return db.store.ReleaseRemnants(ctx, true)
 }
+
+// AllowRewrites decides whether garbage collection may rewrite spans (see kv.ForbidRewrites). At first it may.
+func (db *DB) AllowRewrites(on bool) { db.pipeline.GC.AllowRewrites(on) }
 
 // Checkpoint implements kv.DB.
 func (db *DB) Checkpoint() error { return db.store.Checkpoint() }
