@@ -17,6 +17,7 @@ import (
 // old and the new row, so putRow keeps the pointer to the value without ever fetching it.
 type columnUsage struct {
 	all       bool
+	unread    bool // the input lacks one of the columns
 	columns   []int16
 	unchanged []int16 // the generated columns whose inputs are not assigned
 }
@@ -59,10 +60,20 @@ func (c *Modify) usageOf(w *target, stored []byte) *columnUsage {
 	if !rowcodec.HasPointers(stored) || !w.allows(omitLargeValues) || !c.inputHasRow(w) {
 		return allColumns
 	}
+	return c.cachedUsage(w)
+}
+
+func (c *Modify) cachedUsage(w *target) *columnUsage {
 	if w.usage == nil {
 		w.usage = c.analyzeUsage(w)
 	}
 	return w.usage
+}
+
+// inputSuffices reports whether the input has all columns that the stages of a target read from an old row. w must have the
+// named table's column layout.
+func (c *Modify) inputSuffices(w *target) bool {
+	return !c.narrow || w.allows(omitLargeValues) && !c.cachedUsage(w).unread
 }
 
 // analyzeUsage collects the columns that RETURNING, constraints, policies, partition keys and indexes read. w must have
@@ -109,6 +120,9 @@ func (c *Modify) analyzeUsage(w *target) *columnUsage {
 			use(inputs)
 		}
 	}
+	unread := func(n int16) bool { return int(n) <= len(c.old) && c.old[n-1] < 0 }
+	u.unread = c.narrow && (slices.ContainsFunc(u.columns, unread) ||
+		slices.ContainsFunc(w.Table.Key, func(k table.KeyColumn) bool { return unread(k.Number) }))
 	return u
 }
 

@@ -33,7 +33,7 @@ type Modify struct {
 	change    *logical.Change
 	update    bool
 	mark      int
-	old       []int // the input position of each table column, by number; -1 if dropped
+	old       []int // the input position of each table column, by number; -1 if dropped or not read
 	input     []plan.Column
 	values    []*eval.Eval
 	recheck   *table.Recheck
@@ -42,6 +42,7 @@ type Modify struct {
 	done      bool
 	keys      keyAssignments
 	exclusive bool // rows may need FOR UPDATE: the statement deletes, or SET names a key column
+	narrow    bool // the input of a DELETE lacks some of the table's columns
 	batchSet  bool // all SET expressions can be evaluated for a whole batch
 	postponed postponedUpdates
 	inputDone bool   // only postponed updates remain
@@ -96,6 +97,10 @@ func NewDelete(env *op.Env, statement *plan.Plan, node *plan.Delete, in op.Opera
 		return nil, err
 	}
 	c.exclusive = true
+	c.narrow = slices.ContainsFunc(node.Old, func(col plan.Column) bool {
+		_, read := c.layout[col.ID]
+		return !read
+	})
 	c.useLookup()
 	return c, nil
 }
@@ -384,7 +389,7 @@ func (c *Modify) targetOf(key []byte) (*target, error) {
 // inputHasRow reports whether the input's columns can serve as the old row of a target. If not, the row is decoded from
 // the store.
 func (c *Modify) inputHasRow(w *target) bool {
-	return w.member.SameLayout() && (!c.reuse || w.allows(reuseRows))
+	return w.member.SameLayout() && (!c.reuse || w.allows(reuseRows)) && c.inputSuffices(w)
 }
 
 // checkSelfModified returns an error if a row was changed by a trigger or function that the statement has called, and

@@ -88,7 +88,7 @@ func (c *Modify) changeBatch(b *vector.Batch) (done int, err error) {
 // changesInPlace reports whether the fast path changeBatch can handle the rows of a table. All its stages must allow
 // that, the input batch must hold complete rows, and locking a row must not cost a network round trip.
 func (c *Modify) changesInPlace(t *target, rows int) bool {
-	return t.allows(wholeBatch|skipReread|omitRowNumber) && t.member.SameLayout() && t.prelocker(rows) == nil &&
+	return t.allows(wholeBatch|skipReread|omitRowNumber) && t.member.SameLayout() && c.inputSuffices(t) && t.prelocker(rows) == nil &&
 		!c.env.Txn.HasOverflow(t.Table.Storage())
 }
 

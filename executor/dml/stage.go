@@ -27,7 +27,8 @@ const (
 	skipReread
 	// omitRowNumber deletes a row without fetching its row number, from which its ctid is derived.
 	omitRowNumber
-	// omitLargeValues fetches only the out-of-line values of the old row that columnUsage lists.
+	// omitLargeValues fetches only the out-of-line values of the old row that columnUsage lists. A DELETE need not read
+	// the other columns at all.
 	omitLargeValues
 	// prelockRows computes the keys of a whole batch and locks them in one round trip, before its first row is
 	// processed (see prelock.go).

@@ -47,8 +47,9 @@ func (s *Selector) indexPath(f *logical.TableRef, index *desc.Relation, n *plan.
 			}
 		}
 	}
-	n.IndexOnly = index.OID == f.Relation.Primary || !s.Opts.NoIndexOnlyScan && s.Covers(f.Relation, index, n.Numbers)
-	if !n.IndexOnly && len(fixed) > 0 && !s.Opts.NoIndexOnlyScan {
+	mayCover := !s.Opts.NoIndexOnlyScan && f != s.NarrowTarget // a scan with row marks fetches its rows
+	n.IndexOnly = index.OID == f.Relation.Primary || mayCover && s.Covers(f.Relation, index, n.Numbers)
+	if !n.IndexOnly && len(fixed) > 0 && mayCover {
 		others := slices.DeleteFunc(slices.Clone(n.Numbers), func(n int16) bool {
 			return slices.ContainsFunc(fixed, func(f plan.ImpliedValue) bool { return f.Number == n })
 		})

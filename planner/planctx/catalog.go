@@ -99,7 +99,7 @@ func (ctx *Context) UniqueKeys(f *logical.TableRef) (keys [][]int16) {
 // IsColumnar reports whether a sequential scan of a table reads its columnar storage (column segments) instead of its
 // rows. The target of a modification is always read by row.
 func (ctx *Context) IsColumnar(f *logical.TableRef) bool {
-	return ctx.Opts.Columnar != nil && !f.Target && ctx.Opts.Columnar(f.Relation)
+	return ctx.Opts.Columnar != nil && (!f.Target || f == ctx.NarrowTarget) && ctx.Opts.Columnar(f.Relation)
 }
 
 // Usable reports whether an index is valid and visible, and has entries for all rows of the snapshot.

@@ -28,6 +28,8 @@ type Context struct {
 	// Needed has the columns that the statement references, and References counts the references.
 	Needed     map[expr.ColumnID]bool
 	References RefCounts
+	// NarrowTarget is the table of a DELETE that reads only some of its columns, or nil.
+	NarrowTarget *logical.TableRef
 	// Foreign caches the wrappers and estimates of the statement's foreign tables, by OID. It is nil if there are none.
 	Foreign map[types.OID]*ForeignTable
 

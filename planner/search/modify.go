@@ -50,7 +50,12 @@ func (s *Search) modify(q *logical.Query) (plan.Node, error) {
 		n.Out, n.Est = out, *in.Estimate()
 		return n, nil
 	}
-	unused := s.needAllColumns(&c)
+	var unused []expr.ColumnID
+	if s.deletesNarrowly(q) {
+		s.needIndexColumns(c.Table, indexes)
+	} else {
+		unused = s.needAllColumns(&c)
+	}
 	current, ofCursor := q.Where.(*expr.CurrentOf)
 	if ofCursor {
 		all := *q
