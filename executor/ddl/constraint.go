@@ -455,6 +455,14 @@ func (x constraintDDL) uniqueConstraint(r *desc.Relation, c *logical.Constraint,
 	if err != nil {
 		return err
 	}
+	if primary && def.Immediate && !fresh && !r.ByInsertion {
+		unsorted, err := x.storage().leavesUnsorted(r)
+		if err != nil {
+			return err
+		} else if unsorted {
+			r.ByInsertion, r.Reordered = true, true
+		}
+	}
 	index, err := x.indexes().addIndex(r, name, def, c.Options, space, fresh, nil)
 	if err != nil {
 		return err

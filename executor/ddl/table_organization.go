@@ -7,8 +7,10 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/executor/distribution"
+	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
+	"datapunk/internal/threshold"
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
 	"datapunk/sql/bind"
@@ -96,6 +98,25 @@ func (x storageDDL) keepsStorageKeys(r *desc.Relation) (bool, error) {
 	}
 	empty, err := x.isEmpty(r)
 	return !empty, err
+}
+
+// leavesUnsorted reports whether ADD PRIMARY KEY only builds an index, and leaves it to the next rewrite to sort the table by
+// the key (desc.Relation.AwaitsKeyOrder). It does so for a large table whose other indexes a rewrite would build again.
+//
+// Lookups by key take two steps until then. So the table is sorted at once if it is being loaded, which is assumed of one
+// without indexes and during the restore of a dump, or if it was or is meant to be in key order.
+func (x storageDDL) leavesUnsorted(r *desc.Relation) (bool, error) {
+	c := x.Writer.Snapshot()
+	stats, _ := c.Get(desc.ClassStatistics, r.OID).(*desc.Statistics)
+	if stats == nil || stats.Emptied || stats.Rows < threshold.MinUnsortedKeyRows || len(r.Indexes) == 0 || !x.Env.Uses(optimization.KeyAsIndex) {
+		return false, nil
+	}
+	restoring := !setting.CheckFunctionBodies.In(x.Env.Settings) // every dump turns it off
+	if restoring || r.OpaqueKeys || partition.Parameter(r.Options, desc.OrganizationParameter) != "" ||
+		x.Online != nil || r.Bound != nil || r.Compressed() || x.env.Bind("", c, nil, false).Origin.Kind != bind.FromUser {
+		return false, nil
+	}
+	return x.keepsStorageKeys(r)
 }
 
 // setOrganization marks a table's descriptor as being in insertion order or in primary key order. In key order the
