@@ -144,6 +144,8 @@ type Writer interface {
 	// Put creates or replaces an object. It fails with ConcurrentUpdateError rather than overwrite another transaction's
 	// committed change.
 	Put(ctx context.Context, object desc.Object) error
+	// Admits reports whether all nodes of the cluster can read a descriptor. If so, it shuts out those that cannot, as Put does.
+	Admits(context.Context, desc.Object) bool
 	Delete(ctx context.Context, id desc.ID) error
 	// DeferWrites lets Put buffer further versions of an object that the transaction has already written, since each write stores
 	// the whole descriptor. The caller must call Flush before the transaction commits or is prepared.

@@ -13,7 +13,7 @@ type Entry struct {
 	Key, Value []byte
 	// HasNull: a key column is null, so that a unique index does not compare it.
 	HasNull bool
-	// Pending: it belongs to a ranked index, and is written under the lock of its key.
+	// Pending: it belongs to a ranked index, and is written under the lock of its key; or to inverted.Lists, which writes it.
 	Pending bool
 	// Bare is the length of the key without the row key.
 	Bare int

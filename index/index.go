@@ -9,6 +9,8 @@
 package index
 
 import (
+	"context"
+
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/keycodec"
@@ -153,6 +155,13 @@ type Reading struct {
 	Setting term.Setting
 	// Groups is nil unless the table may be distributed.
 	Groups Groups
+
+	// Get reads one key of the view that Open scans. Only posting lists need it, and the optional fields below.
+	Get func(ctx context.Context, key []byte) (value []byte, found bool, err error)
+	// Kept is where a search leaves what the next one of the same index and view can reuse.
+	Kept *any
+	// Backlogged is called if the search has read many pending entries.
+	Backlogged func()
 }
 
 // Groups runs a search in each Raft group of a distributed table.

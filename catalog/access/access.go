@@ -109,6 +109,8 @@ func Kind(x *desc.IndexDef) index.Kind {
 		return btree.Kind{}
 	case x.Method == "btree" || x.Method == "hash" && x.HasDerivedKey():
 		return opclass.Kind{}
+	case x.PostingLists:
+		return inverted.Kind{PostingLists: true}
 	case x.Compact && x.Method == "hash":
 		return hash.Kind{Compact: true}
 	case x.Compact:

@@ -331,6 +331,8 @@ type IndexDef struct {
 	// Compact says that a hash index stores only hashes, or a BRIN index only range summaries. Otherwise it has the entries of
 	// format version 10. See access.CanCompact.
 	Compact bool `json:"compact,omitempty"`
+	// PostingLists says that a GIN index has the layout of inverted.Lists. Otherwise it has an entry for each term of a row.
+	PostingLists bool `json:"postinglists,omitempty"`
 }
 
 // HasDerivedKey reports whether the index stores a key that the function of an operator class derives.

@@ -229,6 +229,11 @@ func (w *writer) Put(ctx context.Context, o desc.Object) error {
 	return nil
 }
 
+// Admits implements catalog.Writer.
+func (w *writer) Admits(ctx context.Context, o desc.Object) bool {
+	return w.store.Gate == nil || w.store.Gate.Admit(ctx, o) == nil
+}
+
 func (w *writer) write(ctx context.Context, o desc.Object) error {
 	if err := w.store.checkSupported(o); err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
 	"datapunk/index"
+	"datapunk/index/inverted"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
@@ -38,6 +39,8 @@ func (x *Runner) BuildConcurrently(index *desc.Relation, session kv.Session, fro
 	x.Progress.Note(f.to.OID, func(w *tally.Work) { w.Read = true })
 	if ranked := f.builder.index.Ranked; ranked != nil && err == nil {
 		_, err = x.MergePending(ranked, session)
+	} else if err == nil {
+		err = x.mergeLists(f.builder.index, session)
 	}
 	return last, err
 }
@@ -85,7 +88,7 @@ func (x *Runner) newConcurrentBuild(rel *desc.Relation, session kv.Session) (*co
 func (f *concurrentBuild) run(at Checkpoint, reached func(Checkpoint) error) (last kv.Timestamp, err error) {
 	var batch kv.Batch
 	span := kv.Span{Start: slices.Concat(f.table.Prefix, at.Next), End: keycodec.Successor(f.table.Prefix)}
-	for {
+	for unmerged := 0; ; {
 		if err := f.x.Env.Interrupt(); err != nil {
 			return last, err
 		}
@@ -111,6 +114,11 @@ func (f *concurrentBuild) run(at Checkpoint, reached func(Checkpoint) error) (la
 				if err := f.await(busy); err != nil {
 					return 0, err
 				}
+			}
+		}
+		if unmerged += batch.Len(); unmerged >= threshold.PostingMergeRows {
+			if unmerged, err = 0, f.x.mergeLists(f.builder.index, f.session); err != nil {
+				return 0, err
 			}
 		}
 		at.Next, at.Rows = span.Start[len(f.table.Prefix):], at.Rows+int64(batch.Len())
@@ -225,6 +233,10 @@ func (f *concurrentBuild) indexRow(tx kv.Txn, key, row []byte) (busy []byte, err
 	ctx, skip, rowKey := f.x.Context, kv.Wait{Policy: kv.Skip}, key[len(f.table.Prefix):]
 	e, applies, err := f.entry(tx, key, row)
 	if err != nil || !applies {
+		return nil, err
+	}
+	if lists := f.builder.index.Lists; lists != nil && e.Key != nil { // a writer may have added the row already
+		_, err := lists.Write(ctx, tx, inverted.Change{Row: rowKey, Old: e, Entry: e}, kv.Wait{}) // it can only wait for the merger
 		return nil, err
 	}
 	if f.builder.index.Several || !f.builder.rel.Index.Unique {

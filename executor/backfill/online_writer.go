@@ -12,6 +12,8 @@ import (
 	"datapunk/executor/distribution"
 	"datapunk/executor/table"
 	"datapunk/index"
+	"datapunk/index/inverted"
+	"datapunk/internal/threshold"
 	"datapunk/kv"
 	"datapunk/sql/eval"
 	"datapunk/types"
@@ -33,11 +35,12 @@ type copyWriter struct {
 
 	sourceNumbering, numbering distribution.Numbering
 
-	txn     kv.Txn  // nil between transactions
-	lookups kv.View // while it is open, lookups share an iterator
-	removed int     // in this transaction
-	queued  kv.Sorter
-	buffer  []byte
+	txn      kv.Txn  // nil between transactions
+	lookups  kv.View // while it is open, lookups share an iterator
+	removed  int     // in this transaction
+	unmerged int     // the rows inserted since mergeLists
+	queued   kv.Sorter
+	buffer   []byte
 }
 
 // conversion is a compiled rewriteStage.
@@ -244,6 +247,8 @@ func (w *copyWriter) remove(key, rowKey []byte) error {
 			if ok && b.index.Ranked != nil {
 				e = b.index.Ranked.Removal(rowKey)
 				err = w.txn.Put(e.Key, e.Value)
+			} else if ok && b.index.Lists != nil {
+				_, err = b.index.Lists.Write(w.x.Context, w.txn, inverted.Change{Row: rowKey, Old: e}, kv.Wait{})
 			} else if ok {
 				err = e.Each(drop)
 			}
@@ -372,8 +377,22 @@ func (w *copyWriter) insert(batch *kv.Batch) error {
 			return err
 		}
 	}
-	w.rows += int64(len(rows))
-	return w.commit()
+	w.rows, w.unmerged = w.rows+int64(len(rows)), w.unmerged+len(rows)
+	if err := w.commit(); err != nil || w.unmerged < threshold.PostingMergeRows {
+		return err
+	}
+	return w.mergeLists()
+}
+
+// mergeLists merges the pending entries of GIN indexes.
+func (w *copyWriter) mergeLists() error {
+	w.unmerged = 0
+	for _, index := range w.target.Indexes {
+		if err := w.x.mergeLists(index, w.Writer); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // checkRow enforces the NOT NULL and CHECK constraints.
@@ -406,7 +425,9 @@ func (w *copyWriter) put(key, row []byte, values []*vector.Vector, i int) (err e
 		b := &w.indexes[k]
 		e, ok, err := b.entries.Entry(values, i, key[kv.StorageLen:])
 		if ok {
-			if err = w.checkEntry(b, e, i); err == nil {
+			if err = w.checkEntry(b, e, i); err == nil && b.index.Lists != nil {
+				_, err = b.index.Lists.Write(w.x.Context, w.txn, inverted.Change{Row: key[kv.StorageLen:], Entry: e, New: true}, kv.Wait{})
+			} else if err == nil {
 				err = e.Each(func(key []byte) error { return w.txn.Put(key, e.Value) })
 			}
 		}
@@ -458,7 +479,7 @@ func (w *copyWriter) checkEntry(b *indexWriter, e index.Entry, i int) error {
 	return nil
 }
 
-// mergePending merges the pending entries of ranked indexes.
+// mergePending merges the pending entries of all indexes.
 func (w *copyWriter) mergePending() error {
 	for _, index := range w.target.Indexes {
 		if index.Ranked != nil {
@@ -467,5 +488,5 @@ func (w *copyWriter) mergePending() error {
 			}
 		}
 	}
-	return nil
+	return w.mergeLists()
 }

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
+	"datapunk/index/inverted"
 	"datapunk/index/ranked"
 	"datapunk/internal/setting"
 	"datapunk/internal/threshold"
@@ -61,4 +62,12 @@ func (x *Runner) MergePending(index *ranked.Index, session kv.Session) (total in
 		total += merged
 	}
 	return total, err
+}
+
+// mergeLists merges the pending entries of a GIN index with posting lists, in a second session. It ignores other indexes.
+func (x *Runner) mergeLists(index *table.Index, session kv.Session) error {
+	if index.Lists == nil {
+		return nil
+	}
+	return index.Lists.Merge(x.Context, session, new(inverted.Pass), nil)
 }

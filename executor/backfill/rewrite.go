@@ -64,6 +64,7 @@ func (x *Runner) replaceStorages(old, r *desc.Relation, indexes []types.OID, kee
 			}
 			index.Storage, index.Since, index.Index.Invalid, index.Index.Unready = uint32(storage), desc.Pending, false, false
 			index.Index.BareKeys = index.Index.BareKeys && keepsKeys
+			index.Index.PostingLists = index.Index.PostingLists && distribution.SpecOf(r) == distribution.Spec{}
 		}
 		if err := x.Writer.Put(x.Context, index); err != nil {
 			return err

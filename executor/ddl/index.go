@@ -106,7 +106,7 @@ func (x indexDDL) addIndex(r *desc.Relation, name string, def desc.IndexDef, opt
 	if err := checkDerivedKeys(r, &def); err != nil {
 		return 0, err
 	}
-	x.chooseLayout(r, name, &def)
+	x.chooseLayout(r, name, &def, options)
 	was := x.Writer.Snapshot().Relation(r.OID) // r may have new NOT NULL columns, which the build checks
 	index, err := x.tables().newRelation(r.Schema, name, desc.Index)
 	if err != nil {

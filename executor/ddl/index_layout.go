@@ -6,7 +6,10 @@ import (
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
+	"datapunk/executor/distribution"
+	"datapunk/index/inverted"
 	"datapunk/index/ranked"
+	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
 )
 
@@ -15,8 +18,19 @@ func (x indexDDL) canCompact(r *desc.Relation, def *desc.IndexDef) bool {
 	return access.CanCompact(r, def, x.Writer.Snapshot().Type)
 }
 
-// chooseLayout sets IndexDef.Compact for a new index, and tells the user if a BRIN index will not be small.
-func (x indexDDL) chooseLayout(r *desc.Relation, name string, def *desc.IndexDef) {
+// canStoreLists returns the value of IndexDef.PostingLists for an index of r that is about to be built. The merger does not
+// see temporary tables, and would be far from those in other Raft groups.
+func (x indexDDL) canStoreLists(r *desc.Relation, def *desc.IndexDef, options []string) bool {
+	if def.Method != "gin" || !inverted.FastUpdate(options) || r.Partition != nil || r.Persistence == desc.Temp ||
+		distribution.SpecOf(r) != (distribution.Spec{}) || distribution.Placed(x.Txn, r) || !x.Env.Uses(optimization.PostingLists) {
+		return false
+	}
+	return x.Writer.Admits(x.Context, &desc.Relation{OID: desc.FirstUser, Kind: desc.Index, Index: &desc.IndexDef{Method: def.Method, PostingLists: true}})
+}
+
+// chooseLayout sets IndexDef.Compact and PostingLists for a new index, and tells the user if a BRIN index will not be small.
+func (x indexDDL) chooseLayout(r *desc.Relation, name string, def *desc.IndexDef, options []string) {
+	def.PostingLists = x.canStoreLists(r, def, options)
 	if def.Compact = x.canCompact(r, def); def.Method == "brin" && !def.Compact && def.Parent == 0 && r.Persistence != desc.Temp {
 		x.notice(pgerr.SuccessfulCompletion, "BRIN index \"%s\" will have an entry for each row: "+
 			"range summaries need plain columns with minmax classes, no predicate, and column segments", name)

@@ -48,7 +48,7 @@ func (x indexDDL) reindex(on, index types.OID) ([]string, error) {
 			return nil, err
 		}
 		c.Index.Unused, c.Index.Idle, c.Index.BareKeys = false, false, false
-		c.Index.Compact = x.canCompact(r, c.Index)
+		c.Index.Compact, c.Index.PostingLists = x.canCompact(r, c.Index), x.canStoreLists(r, c.Index, c.Options)
 		c.Storage, c.Since, c.Index.Invalid, c.Index.Unready = uint32(storage), desc.Pending, false, false
 		if err := x.Writer.Put(x.Context, c); err != nil {
 			return nil, err
@@ -97,11 +97,13 @@ func (x *Executor) SwapIndexStorage(index, rebuilt types.OID) error {
 	}
 	if err := e.changeRelation(rebuilt, func(r *desc.Relation) {
 		r.Storage, r.Index.Invalid, r.Index.BareKeys, r.Index.Compact = a.Storage, true, a.Index.BareKeys, a.Index.Compact
+		r.Index.PostingLists = a.Index.PostingLists
 	}); err != nil {
 		return err
 	}
 	return e.changeRelation(index, func(r *desc.Relation) {
 		r.Index.Unused, r.Index.Idle, r.Index.BareKeys, r.Index.Compact = false, false, false, b.Index.Compact
+		r.Index.PostingLists = b.Index.PostingLists
 		r.Storage, r.Since, r.Index.Invalid, r.Index.Unready = b.Storage, b.Since, false, false
 	})
 }

@@ -127,6 +127,9 @@ func (p Placer) placeMissing(r *desc.Relation, colocation uint32) error {
 		if x.Desc.Index.Method == "btree" && x.Desc.Index.HasDerivedKey() { // its dictionary would have to be in every group
 			return pgerr.Unsupported("the operator class of index \"%s\" on a table outside the meta group", x.Desc.Name)
 		}
+		if x.Lists != nil && column != 0 {
+			return pgerr.Unsupported("distributing the posting lists of index \"%s\"", x.Desc.Name).WithHint("Repeat the statement.")
+		}
 		rule := indexRule(t, x, column)
 		if x.Ranked != nil && byValue(&rule) {
 			for _, s := range MapOf(p.Txn).Colocation(colocation).Shards {

@@ -140,7 +140,7 @@ func (w *tableWriter) loadRow(cols []*vector.Vector, i int, number uint64) error
 		if err := w.makeEntry(x, e, keys, cols, i, rowKey); err != nil {
 			return err
 		}
-		if e.Pending {
+		if e.Pending && x.Ranked != nil {
 			w.countPending(*e)
 		}
 		if err := e.Each(func(key []byte) error { return w.bulk.indexes[k].Add(ctx, key, e.Value, 0) }); err != nil {

@@ -7,6 +7,9 @@ import (
 
 	"datapunk/executor/table"
 	"datapunk/index"
+	"datapunk/index/inverted"
+	"datapunk/internal/optimization"
+	"datapunk/internal/setting"
 	"datapunk/kv"
 	"datapunk/sql/eval"
 	"datapunk/sql/function"
@@ -130,9 +133,28 @@ func (w *tableWriter) forEachKey(e *index.Entry, write func(key []byte) error) e
 
 func (w *tableWriter) putEntry(e index.Entry) error {
 	if e.Pending {
+		i := slices.IndexFunc(w.Table.Indexes, func(x *table.Index) bool { return bytes.HasPrefix(e.Key, x.Prefix) })
+		if x := w.Table.Indexes[i]; x.Lists != nil {
+			rowKey, _, _ := index.RowKeyOf(e.Value)
+			return w.writeTerms(x, inverted.Change{Row: rowKey, Entry: e, New: true})
+		}
 		return w.putPending(e)
 	}
 	return w.forEachKey(&e, func(key []byte) error { return w.env.Txn.Put(key, e.Value) })
+}
+
+// writeTerms changes a row in a GIN index with posting lists.
+func (w *tableWriter) writeTerms(x *table.Index, c inverted.Change) error {
+	e, wait := w.env, kv.Wait{Timeout: w.env.LockTimeout}
+	if c.Direct = !x.Lists.FastUpdate || !e.Uses(optimization.PostingLists); e.PostingLists == nil {
+		_, err := x.Lists.Write(e.Context, e.Txn, c, wait)
+		return err
+	}
+	limit := x.Lists.PendingLimit
+	if limit == 0 {
+		limit = int(setting.GINPendingListLimit.In(e.Settings)) << 10
+	}
+	return e.PostingLists.Write(e.Context, e.Txn, x.Desc.OID, x.Lists, c, limit, wait)
 }
 
 // oldEntry encodes the entry of the old row i in w.oldEntryBuf, and reports whether the index has one for the row.
@@ -156,7 +178,9 @@ func (w *tableWriter) latestValue(ctx context.Context, key []byte) (value []byte
 
 // removeEntry deletes the entry e of the row with the given row key, unless that entry belongs to another row.
 func (w *tableWriter) removeEntry(x *table.Index, e *index.Entry, rowKey []byte) error {
-	if e.Pending {
+	if x.Lists != nil && (e.Key != nil || w.mayBeStale(x)) {
+		return w.writeTerms(x, inverted.Change{Row: rowKey, Old: *e})
+	} else if e.Pending {
 		return w.putPending(x.Ranked.Removal(rowKey))
 	}
 	ctx := w.env.Context
@@ -188,6 +212,11 @@ func (w *tableWriter) indexUnchanged(x *table.Index, old, cols []*vector.Vector,
 func (w *tableWriter) replaceEntries(x *table.Index, old, next index.Entry, rowKey []byte) (changed bool, err error) {
 	if x.Ranked != nil {
 		return w.replacePending(x, old, next, rowKey)
+	} else if x.Lists != nil {
+		if bytes.Equal(old.Value, next.Value) {
+			return false, nil
+		}
+		return true, w.writeTerms(x, inverted.Change{Row: rowKey, Old: old, Entry: next})
 	}
 	gone, fresh := index.Changes(old, next)
 	if err := w.forEachKey(&index.Entry{More: gone}, func(key []byte) error { return w.env.Txn.Delete(key, nil) }); err != nil {

@@ -36,6 +36,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/executor/tally"
 	"datapunk/index/column"
+	"datapunk/index/inverted"
 	"datapunk/index/ranked"
 	"datapunk/ingest/format"
 	"datapunk/internal/budget"
@@ -87,6 +88,8 @@ type Env struct {
 	// Backlog is notified of commits that write to a ranked index, such as HNSW or BM25, so that the index can be
 	// brought up to date in the background. It may be nil.
 	Backlog *ranked.Backlog
+	// PostingLists is the session's writer of GIN indexes, which bounds their pending entries and has them merged. It may be nil.
+	PostingLists *inverted.Writer
 	// IndexCache keeps data of ranked indexes, such as HNSW or BM25, in memory between searches. It may be nil.
 	IndexCache ranked.Cache
 	// Changed counts changed rows, for the command tag.

@@ -24,6 +24,7 @@ type spanReader struct {
 	remote  kv.RemoteScanner // the same scanner, if it reads from other nodes
 	spare   kv.Scanner       // the previous scanner, for reuse
 	probes  *probeCache      // lives as long as there is a scanner or a spare
+	kept    any              // likewise: index.Reading.Kept
 	rows    kv.Batch
 	loose   looseScan
 	seen    int // rows read since Open
@@ -102,8 +103,14 @@ func (s *spanReader) newScanner() (_ kv.Scanner, fresh bool, err error) {
 	}
 	if s.searched != nil {
 		groups, _ := kv.As[kv.GroupSearcher](e.View)
-		return s.searched.Search(index.Reading{Open: s.opener(), Groups: groups, Rows: s.table.Prefix,
-			Back: s.node.Reverse, Each: s.serializable(), Setting: e.Settings.Setting}, s.spans.searchConds), true, nil
+		r := index.Reading{Open: s.opener(), Groups: groups, Rows: s.table.Prefix,
+			Back: s.node.Reverse, Each: s.serializable(), Setting: e.Settings.Setting}
+		if x := s.index; x.Lists != nil {
+			if r.Get, r.Kept = e.View.Get, &s.kept; e.PostingLists != nil {
+				r.Backlogged = func() { e.PostingLists.Backlogged(x.Desc.OID, x.Lists) }
+			}
+		}
+		return s.searched.Search(r, s.spans.searchConds), true, nil
 	}
 	rows, err := s.prefetch.prefetchedSpan()
 	switch span := s.spans.pending[0]; {
@@ -159,5 +166,5 @@ func (s *spanReader) close() {
 		s.spare = nil
 	}
 	s.probes.close()
-	s.probes = nil
+	s.probes, s.kept = nil, nil
 }

@@ -96,7 +96,9 @@ func (t *Table) Recompress(ctx context.Context, txn kv.Txn, x *Index, source *Ta
 // segments.
 func (t *Table) NewIndexLoad(txn kv.Txn, x *Index, compress bool) kv.Load {
 	storage := kv.StorageID(x.Desc.Storage)
-	if !compress || !access.Ability(x.Desc.Index).Ordered || x.Ranked != nil {
+	if x.Lists != nil {
+		return x.Lists.Build(txn.NewLoad(storage))
+	} else if !compress || !access.Ability(x.Desc.Index).Ordered || x.Ranked != nil {
 		return txn.NewLoad(storage)
 	}
 	return &compressingLoad{txn: txn, sorter: txn.NewSorter(), open: func(txn kv.Txn) *segmentWriter { return t.newEntryWriter(txn, x) }}

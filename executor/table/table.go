@@ -25,6 +25,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/index"
 	"datapunk/index/brin"
+	"datapunk/index/inverted"
 	"datapunk/index/ranked"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -72,11 +73,12 @@ type Index struct {
 	Prefix  []byte
 	Keys    []KeyColumn
 	Include []int16
-	covered []*types.Type // the types of Include
-	Unique  bool          // unique and not deferrable, so that each key has one entry
-	Derives bool          // Entry needs the keys that a Deriver computes
-	Several bool          // a row may have many entries, as in an inverted index
-	Ranked  *ranked.Index // the embedded Index if it is a ranked index, such as HNSW or BM25; else nil
+	covered []*types.Type   // the types of Include
+	Unique  bool            // unique and not deferrable, so that each key has one entry
+	Derives bool            // Entry needs the keys that a Deriver computes
+	Several bool            // a row may have many entries, as in an inverted index
+	Ranked  *ranked.Index   // the embedded Index if it is a ranked index, such as HNSW or BM25; else nil
+	Lists   *inverted.Lists // the embedded Index if it is a GIN index with posting lists; else nil
 	// Deferrable is the deferrable constraint that the index enforces, or nil.
 	Deferrable *desc.Unique
 	// Excludes is the exclusion constraint that the index enforces, or nil.
@@ -192,6 +194,7 @@ func openIndex(x *desc.Relation, excludes *desc.Unique, catalog Catalog) (*Index
 	}
 	i.Index = access.Open(x, keys, excludes != nil)
 	i.Ranked, _ = i.Index.(*ranked.Index)
+	i.Lists, _ = i.Index.(*inverted.Lists)
 	for n := range i.Keys {
 		i.Keys[n].Place = i.Place(n)
 	}

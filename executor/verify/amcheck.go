@@ -195,7 +195,12 @@ func (c *comparison) checkTerms() error {
 		return err
 	}
 	entries := 0
-	if err := c.scan(c.entries.Index.Prefix, func(_, _ []byte) error { entries++; return nil }); err != nil || entries == check.count {
+	if c.entries.Index.Lists != nil {
+		entries, err = check.countPostings(c.x, c.view)
+	} else {
+		err = c.scan(c.entries.Index.Prefix, func(_, _ []byte) error { entries++; return nil })
+	}
+	if err != nil || entries == check.count {
 		return err
 	}
 	return c.corrupt("index \"%s\" has %d entries instead of %d", c.index.Name, entries, check.count)

@@ -145,13 +145,16 @@ func (s *indexStep) checkRows(b *kv.Batch) (err error) {
 func (s *indexStep) findOthers(rows int) (done bool, err error) {
 	storage := kv.StorageID(s.check.Index.Desc.Storage)
 	switch {
-	case s.looksUp && s.check.structure != nil: // its entries cannot be read in parts
+	case s.looksUp && (s.check.structure != nil || s.check.Index.Lists != nil): // its entries cannot be read in parts
 		return true, nil
 	case s.looksUp:
 		return s.read(storage, rows, s.checkEntries)
 	case s.check.structure != nil:
 		done = true
 		s.entries, err = s.check.ranked(s.x, s.view).Count()
+	case s.check.Index.Lists != nil:
+		done = true
+		s.entries, err = s.check.countPostings(s.x, s.view)
 	default:
 		done, err = s.read(storage, countedPerRow*rows, func(b *kv.Batch) error { s.entries += b.Len(); return nil })
 	}

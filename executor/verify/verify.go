@@ -11,6 +11,7 @@ import (
 	"datapunk/executor/backfill"
 	"datapunk/executor/table"
 	"datapunk/index"
+	"datapunk/index/inverted"
 	"datapunk/index/ranked"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -86,6 +87,8 @@ func (x *Checker) Check(r *desc.Relation, online bool, report func(format string
 		entries := 0
 		if c.structure != nil {
 			entries, err = c.ranked(x, view).Count()
+		} else if c.Index.Lists != nil {
+			entries, err = c.countPostings(x, view)
 		} else {
 			err = scan(c.Index.Prefix, func([]byte, []byte) error { entries++; return nil })
 		}
@@ -113,8 +116,9 @@ func (x *Checker) Check(r *desc.Relation, online bool, report func(format string
 type indexCheck struct {
 	*backfill.Encoder
 	excludes  *table.Exclusion
-	structure ranked.Structure // set for a ranked index, such as HNSW or BM25
-	count     int              // the expected number of entries
+	structure ranked.Structure  // set for a ranked index, such as HNSW or BM25
+	lists     *inverted.Checker // set at the first use for a GIN index with posting lists
+	count     int               // the expected number of entries
 	reported  bool
 	failed    bool // its expressions have raised an error
 	report    func(format string, args ...any)
@@ -174,15 +178,37 @@ func (c *indexCheck) ranked(x *Checker, view kv.View) ranked.Checker {
 	return ranked.Checker{Snapshot: c.Index.Ranked.At(x.Context, view), Structure: c.structure}
 }
 
+func (c *indexCheck) openLists(x *Checker, view kv.View) (err error) {
+	if c.lists == nil {
+		c.lists, err = c.Index.Lists.NewChecker(x.Context, view)
+	}
+	return err
+}
+
+func (c *indexCheck) countPostings(x *Checker, view kv.View) (int, error) {
+	if err := c.openLists(x, view); err != nil {
+		return 0, err
+	}
+	return c.lists.Count()
+}
+
 // holds looks up one key of the entry e that a row should have. correct reports whether the index agrees with e, and
-// indexed whether the key counts towards the expected number of entries. For a ranked index, such as HNSW or BM25,
-// ranked.Checker.Holds decides both.
-func (c *indexCheck) holds(x *Checker, view kv.View, key []byte, e index.Entry) (correct, indexed bool, err error) {
-	if e.Pending {
-		return c.ranked(x, view).Holds(e)
+// count is what the key adds to the expected number of entries. Posting lists count each term.
+func (c *indexCheck) holds(x *Checker, view kv.View, key []byte, e index.Entry) (correct bool, count int, err error) {
+	if c.Index.Lists != nil {
+		if err := c.openLists(x, view); err != nil {
+			return false, 0, err
+		}
+		return c.lists.Holds(e)
+	} else if e.Pending {
+		correct, indexed, err := c.ranked(x, view).Holds(e)
+		if indexed {
+			count = 1
+		}
+		return correct, count, err
 	}
 	value, found, err := view.Get(x.Context, key)
-	return found && bytes.Equal(value, e.Value), true, err
+	return found && bytes.Equal(value, e.Value), 1, err
 }
 
 // row checks that the index has the entries of row i, and that the row violates no exclusion constraint.
@@ -192,10 +218,8 @@ func (c *indexCheck) row(x *Checker, view kv.View, cols []*vector.Vector, i int,
 		return err
 	}
 	err = e.Each(func(key []byte) error {
-		correct, indexed, err := c.holds(x, view, key, e)
-		if indexed {
-			c.count++
-		}
+		correct, count, err := c.holds(x, view, key, e)
+		c.count += count
 		if err == nil && !c.reported && !correct {
 			c.reported = true
 			c.report("index %s lacks the entry of the row at %x of its table, or has another", x.QualifiedName(c.Index.Desc), rowKey)

@@ -4,6 +4,8 @@
 // An index has an entry for each term of a row: its key is the place of the column, the term and the row's key. So the
 // entries of one term are the rows that have it, in the order of their keys, and what meets several conditions is found
 // by going through their entries side by side. A row without terms has no entry.
+//
+// That is the plain layout. Most GIN indexes store posting lists instead (Lists), and use it only for some of their rows.
 package inverted
 
 import (
@@ -17,7 +19,10 @@ import (
 )
 
 // Kind is the package's index.Kind.
-type Kind struct{}
+type Kind struct {
+	// PostingLists selects the layout of Lists.
+	PostingLists bool
+}
 
 // Ability is that of index.Kind.
 func (Kind) Ability() index.Ability { return index.Ability{ByRow: true, Several: true} }
@@ -46,10 +51,13 @@ func (Kind) Nears(k index.Key, _ *types.Type) bool { return kindOf(k).Nears() }
 func kindOf(k index.Key) *term.Kind { return term.For(k.Type, k.Class, k.Collation) }
 
 // Open is that of index.Kind.
-func (Kind) Open(d index.Def) index.Index {
+func (kind Kind) Open(d index.Def) index.Index {
 	x := &terms{prefix: d.Prefix}
 	for _, k := range d.Keys {
 		x.kinds = append(x.kinds, kindOf(k))
+	}
+	if kind.PostingLists {
+		return openLists(d, x)
 	}
 	return x
 }

@@ -65,6 +65,17 @@ type postings struct {
 
 // Search is that of index.Searched. Where a condition demands no term, it takes the rows of the table.
 func (x *terms) Search(r index.Reading, lists [][]index.Condition) kv.Scanner {
+	q := x.request(r, lists)
+	if q.Any == nil {
+		return nil
+	} else if s := q.inGroups(r.Groups); s != nil {
+		return s
+	}
+	return q.search(r.Open)
+}
+
+// request turns conditions into queries on terms.
+func (x *terms) request(r index.Reading, lists [][]index.Condition) request {
 	q := request{Index: x.prefix, Rows: r.Rows, Back: r.Back}
 	for _, conds := range lists {
 		if slices.ContainsFunc(conds, func(c index.Condition) bool { return c.Value.Null(0) }) {
@@ -86,15 +97,10 @@ func (x *terms) Search(r index.Reading, lists [][]index.Condition) kv.Scanner {
 		}
 		q.Any = append(q.Any, conjunction{queries, exact})
 	}
-	if q.Any == nil {
-		return nil
-	} else if s := q.inGroups(r.Groups); s != nil {
-		return s
-	}
-	return q.search(r.Open)
+	return q
 }
 
-func (q *request) search(open func(kv.Span, kv.ScanOptions) kv.Scanner) kv.Scanner {
+func (q *request) search(open func(kv.Span, kv.ScanOptions) kv.Scanner) *search {
 	s := &search{postings: postings{course: course{q.Back}, open: open, terms: &terms{prefix: q.Index}, table: q.Rows}}
 	var any []posting
 	for _, c := range q.Any {

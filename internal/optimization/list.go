@@ -116,6 +116,7 @@ const (
 
 	BulkLoad
 	BulkInsert
+	PostingLists
 	BatchUpdate
 	BatchDelete
 	UnchangedRow
@@ -254,6 +255,7 @@ var names = [count]string{
 	FastNumberInput:          "fast-number-input",
 	BulkLoad:                 "bulk-load",
 	BulkInsert:               "bulk-insert",
+	PostingLists:             "posting-lists",
 	BatchUpdate:              "batch-update",
 	BatchDelete:              "batch-delete",
 	UnchangedRow:             "unchanged-row",

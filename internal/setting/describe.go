@@ -65,7 +65,7 @@ var acting = strings.Fields(`allow_in_place_tablespaces array_nulls authenticati
 	tcp_keepalives_interval tcp_user_timeout temp_tablespaces track_activities track_activity_query_size track_counts track_functions unix_socket_directories
 	log_replication_commands max_logical_replication_workers max_replication_slots max_slot_wal_keep_size max_wal_senders output_plugin_libraries wal_receiver_status_interval wal_receiver_timeout
 	wal_retrieve_retry_interval wal_sender_timeout password_encryption quote_all_identifiers stats_fetch_consistency transform_null_equals
-	krb_caseins_users krb_server_keyfile md5_password_warnings recovery_min_apply_delay ssl_ca_file ssl_crl_dir ssl_crl_file`)
+	gin_pending_list_limit krb_caseins_users krb_server_keyfile md5_password_warnings recovery_min_apply_delay ssl_ca_file ssl_crl_dir ssl_crl_file`)
 
 // fixed are those that would have to act, since somebody relies on it: on what statements give or the log says, on copies
 // and restores of the log, on who may connect.

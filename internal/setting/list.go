@@ -109,6 +109,7 @@ var (
 	FromCollapseLimit               = IntSetting{"from_collapse_limit"}
 	Geqo                            = BoolSetting{"geqo"}
 	GeqoThreshold                   = IntSetting{"geqo_threshold"}
+	GINPendingListLimit             = IntSetting{"gin_pending_list_limit"}
 	HashMemMultiplier               = RealSetting{"hash_mem_multiplier"}
 	HBAFile                         = StringSetting{"hba_file"}
 	IdentFile                       = StringSetting{"ident_file"}

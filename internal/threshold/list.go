@@ -77,6 +77,18 @@ const (
 	MaxGatheredKeys         = normal*(1<<17) + small*13  // the row keys of a GIN range that are sorted in memory
 )
 
+// Posting lists of GIN indexes.
+const (
+	PostingFanout       = normal*512 + small*3         // the row keys in a block, and the children of an inner block
+	PostingChunkRows    = normal*128 + small*3         // the rows of a term that are decoded at once
+	PostingBlockBytes   = normal*2048 + small*61       // the size of a block of posting lists
+	PostingMergeRows    = normal*(1<<14) + small*17    // the rows whose pending entries are merged in one transaction
+	PostingBufferBytes  = normal*(16<<20) + small*4099 // the terms that are inverted in memory
+	PostingSmallBytes   = normal*(16<<10) + small*101  // smaller segments are always merged,
+	PostingSegmentBytes = normal*(64<<20) + small*9001 // and none beyond this size
+	PostingHeldRemovals = normal*256 + small*2         // the pending removals that a search keeps in memory
+)
+
 // Expressions.
 const (
 	MinFusedRows           = normal*128 + small*2     // the selected rows from which comparisons are fused, and unselected rows computed too

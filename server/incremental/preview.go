@@ -86,7 +86,7 @@ func (p *preview) overlaid(asOwner AsOwner) AsOwner {
 	return func(fixSettings bool, fn func(*op.Env) error) error {
 		return asOwner(fixSettings, func(env *op.Env) error {
 			if _, done := env.Session.(previewOperators); !done {
-				env.Session, env.Tally, env.Backlog = previewOperators{env.Session, p}, nil, nil
+				env.Session, env.Tally, env.Backlog, env.PostingLists = previewOperators{env.Session, p}, nil, nil, nil
 			}
 			env.Txn = &p.txn
 			return fn(env)

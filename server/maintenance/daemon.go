@@ -77,6 +77,7 @@ func (s *Daemon) Autovacuum(ctx context.Context) {
 			round = now.Add(every)
 			s.Node.EvictSegments()
 			s.Node.Backlog.Wake()
+			s.Node.ListBacklog.Sweep()
 		}
 		s.logVacuums()
 		s.switchRewrites(ctx)

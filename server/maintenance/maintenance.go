@@ -20,6 +20,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/ext"
 	"datapunk/index/column"
+	"datapunk/index/inverted"
 	"datapunk/index/ranked"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
@@ -90,6 +91,8 @@ type Node struct {
 	// Backlog counts the pending entries of ranked indexes. Merged counts those merged since the start.
 	Backlog *ranked.Backlog
 	Merged  atomic.Int64
+	// ListBacklog counts those of GIN indexes.
+	ListBacklog *inverted.Backlog
 	// Segmented builds segments for every table as soon as it has rows, for tests.
 	Segmented bool
 	Segments  column.Tables

@@ -381,7 +381,11 @@ func (t vacuumRun) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, r
 	spans := []kv.Span{whole(rel.Storage)}
 	for _, oid := range rel.Indexes {
 		if x := snapshot.Relation(oid); x != nil && x.Storage != rel.Storage {
-			if _, err := m.mergePending(ctx, snapshot, x); err != nil && !(t.diskFull && pgerr.Is(err, pgerr.DiskFull)) {
+			_, err := m.mergePending(ctx, snapshot, x)
+			if err == nil {
+				_, err = m.mergeLists(ctx, x, true)
+			}
+			if err != nil && !(t.diskFull && pgerr.Is(err, pgerr.DiskFull)) {
 				return found, err
 			}
 			spans = append(spans, whole(x.Storage))

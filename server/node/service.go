@@ -189,6 +189,7 @@ func (s *service) startWork() {
 	s.work.Go(func() { s.controlCaches(ctx) })
 	s.work.Go(func() { s.tablespaces.Run(ctx) })
 	s.work.Go(func() { daemon.MergeIndexes(ctx) })
+	s.work.Go(func() { daemon.MergePostingLists(ctx) })
 	if g := s.engine.Governor; g != nil {
 		s.work.Go(func() { g.Run(ctx) })
 	}

@@ -2,6 +2,7 @@ package session
 
 import (
 	"datapunk/catalog/desc"
+	"datapunk/index/inverted"
 	"datapunk/kv"
 	"datapunk/sql/function"
 )
@@ -42,4 +43,12 @@ func (x extSession) WithView(env *function.Env, read func(kv.View) error) error 
 // MergePending merges the committed pending entries of a ranked index, and returns their number.
 func (x extSession) MergePending(index *desc.Relation) (int, error) {
 	return x.s.Maintenance().LockAndMerge(x.Context(), index)
+}
+
+// postingWriter returns the session's writer of GIN indexes.
+func (s *Session) postingWriter() *inverted.Writer {
+	if s.postings == nil {
+		s.postings = &inverted.Writer{Backlog: s.engine.Maintenance.ListBacklog, Database: s.env.Database.OID}
+	}
+	return s.postings
 }

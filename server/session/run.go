@@ -390,7 +390,7 @@ func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *pla
 	x := &execution{session: s, plan: p, catalog: snapshot, unreadable: cmp.Or(populated(p, snapshot), checkVirtualReads(p, snapshot))}
 	x.calls = routines{s, caller{x}}
 	x.env = &op.Env{Env: &eval.Env{Env: new(function.Env)}, Session: operators{s}, Overtaken: &s.engine.Overtaken, Tally: s.tally, Retained: new(op.ReleaseList),
-		Backlog: s.engine.Maintenance.Backlog, IndexCache: &s.engine.Maintenance.Segments.Cache}
+		Backlog: s.engine.Maintenance.Backlog, IndexCache: &s.engine.Maintenance.Segments.Cache, PostingLists: s.postingWriter()}
 	x.env.StoredRecords, x.env.Batches = p.StoredRecords, &x.batches
 	if p.Asked != nil {
 		x.env.Session = hintedOperators{operators{s}, p.Asked}

@@ -27,6 +27,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/executor/tally"
+	"datapunk/index/inverted"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
@@ -105,6 +106,7 @@ type Session struct {
 	refilling    types.OID   // the owner of a table whose rows are being restored, during which NOT VALID checks are skipped; else 0
 	onKeepalives func(Keepalives)
 	tally        *tally.Session
+	postings     *inverted.Writer // see postingWriter
 
 	several bool                     // within a simple query of several statements
 	calls   *call.Stack              // the active routines

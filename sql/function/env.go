@@ -329,6 +329,8 @@ type Files interface {
 
 // Storage inspects the storage of relations, for extensions such as pg_prewarm, pgrowlocks and amcheck.
 type Storage interface {
+	// CleanPendingList merges the committed pending entries of a GIN index, and returns their size in pages.
+	CleanPendingList(index types.OID) (pages int64, err error)
 	// Warm loads the blocks first to last of a relation into the cache. blocks is the relation's total number of blocks.
 	Warm(relation types.OID, first, last, blocks int64) error
 	// RowLocks returns the locked rows of a table and their holders, in the format of pgrowlocks.

@@ -166,3 +166,17 @@ func TestOnlineDistributionIsDDL(t *testing.T) {
 	n.As("alice").Run(concurrently("a"))
 	n.Want("SELECT DISTINCT * FROM seen", "alice|ALTER TABLE|public.a")
 }
+
+// Posting lists cannot follow their rows, and a large index is not rebuilt under a lock.
+func TestOnlineDistributionOfPostingLists(t *testing.T) {
+	testsize.Slow(t)
+	n := start(t)
+	n.Run(`CREATE TABLE docs (k int PRIMARY KEY, tags int[], body text); CREATE INDEX by_tags ON docs USING gin (tags);
+		INSERT INTO docs SELECT k, ARRAY[k % 10], (SELECT string_agg(md5(k || ' ' || g), '') FROM generate_series(1, 1000) g) FROM generate_series(1, 700) k`)
+	n.Run("CHECKPOINT")
+	n.Fails(concurrently("docs"), "fastupdate = off")
+	n.Run("ALTER INDEX by_tags SET (fastupdate = off); UPDATE docs SET body = NULL")
+	n.Run("REINDEX INDEX CONCURRENTLY by_tags")
+	n.Run(concurrently("docs"))
+	n.Want("SET enable_seqscan = off; SELECT count(*) FROM docs WHERE tags @> '{3}'", "70")
+}

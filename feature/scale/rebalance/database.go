@@ -11,11 +11,13 @@ import (
 	"datapunk/executor/distribution"
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/shard/placement"
 	"datapunk/types"
+	"datapunk/types/safesql"
 )
 
 // A placed database has a colocation with one shard. Its tables join and leave that while it is in the meta group, one at a time
@@ -107,7 +109,36 @@ func (m *databaseMove) adoptTables() error {
 		if r.OID < desc.FirstUser || r.Kind != desc.Table || r.Persistence == desc.Temp || !m.ordinary(r) || slices.Contains(members, r.ID()) {
 			continue
 		}
-		if err := m.changeTable(r.OID, m.adopt); err != nil {
+		if err := m.dropPostingLists(c, r); err != nil {
+			return err
+		} else if err := m.changeTable(r.OID, m.adopt); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// maxReindexedBytes is the size of a table whose index is rebuilt in about a second.
+const maxReindexedBytes = 8 << 20
+
+// dropPostingLists rebuilds a small table's GIN indexes with an entry for each term of a row, the layout of tables in other groups.
+// It cannot do that concurrently, which would wait for the caller's snapshot.
+func (m *databaseMove) dropPostingLists(c catalog.Snapshot, r *desc.Relation) error {
+	for _, oid := range r.Indexes {
+		index, rows := c.Relation(oid), kv.StorageID(r.Storage)
+		if !index.Index.PostingLists {
+			continue
+		} else if m.db.ApproximateSize(rows.Span())+m.db.ApproximateSize(rows.Overflow().Span()) > maxReindexedBytes {
+			return pgerr.Unsupported("moving the posting lists of GIN index \"%s\" online", index.Name).
+				WithHint("Run ALTER INDEX %s SET (fastupdate = off) and REINDEX INDEX CONCURRENTLY, then repeat the call.", ext.QualifiedName(c, index))
+		}
+		sql := safesql.Format("SET LOCAL lock_timeout = %s; SET LOCAL datapunk.disabled_optimizations = %s; REINDEX INDEX %s",
+			safesql.Int(tableLockTimeout), safesql.Literal(optimization.PostingLists.String()), ext.RelationName(c, index))
+		err := m.whileBusy(func() error {
+			_, err := m.conn.Exec(m.ctx, sql.String())
+			return err
+		})
+		if err != nil {
 			return err
 		}
 	}

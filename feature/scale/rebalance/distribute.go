@@ -74,6 +74,11 @@ func Distribute(s ext.Session, table types.OID, spec distribution.Spec, statemen
 			return err
 		}
 		defer d.conn.Close()
+		for _, t := range tables {
+			if err := d.dropPostingLists(c, t); err != nil {
+				return err
+			}
+		}
 		return d.run()
 	})
 }

@@ -50,6 +50,7 @@ func TestOldNodeCannotJoin(t *testing.T) {
 	old := join(clusterversion.Previous)
 	n.Want("SELECT version, oldest_node FROM datapunk.cluster_version", fmt.Sprint("14|", old.ID))
 	n.Run("CREATE TABLE t (id serial PRIMARY KEY, v text)")
+	n.Run("CREATE TABLE tagged (tags int[]); CREATE INDEX ON tagged USING gin (tags); REINDEX TABLE tagged") // without posting lists
 	n.Want(required, "1|datapunk kv 1\n")
 	n.Run("CREATE MATERIALIZED VIEW m WITH (datapunk.incremental = on) AS TABLE t")
 	n.Want(required, "5|datapunk kv 5\n")

@@ -104,6 +104,7 @@ func (g *Gate) formatFeatures(o desc.Object) (list []Feature) {
 		field("Column.ShortRecords", slices.ContainsFunc(o.Columns, func(c desc.Column) bool { return c.ShortRecords }))
 		field("IndexDef.BareKeys", o.Index != nil && o.Index.BareKeys)
 		field("IndexDef.Compact", o.Index != nil && o.Index.Compact)
+		field("IndexDef.PostingLists", o.Index != nil && o.Index.PostingLists)
 		field("IndexKey.Function", o.Index != nil && o.Index.HasDerivedKey())
 		field("Column.NotNullDef", slices.ContainsFunc(o.Columns, func(c desc.Column) bool { return c.NotNullDef.OID != 0 }))
 		field("Column.Shadow", slices.ContainsFunc(o.Columns, func(c desc.Column) bool { return c.Shadow }))

@@ -7,11 +7,15 @@ import (
 	"datapunk/types/vector"
 )
 
-// maintenance has the maintenance functions of GIN and BRIN indexes, which find nothing to do: there is no pending list, and a
-// scan makes the summaries that a segment lacks.
+// maintenance has the maintenance functions of GIN and BRIN indexes. Those of BRIN find nothing to do: a scan makes the
+// summaries that a segment lacks.
 func maintenance(t function.Table) {
 	t["gin_clean_pending_list"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (int64, bool, error) {
-		return 0, true, isIndex(c, args[0], i, "gin", "GIN")
+		if err := isIndex(c, args[0], i, "gin", "GIN"); err != nil || c.Env.Storage == nil {
+			return 0, true, err
+		}
+		pages, err := c.Env.Storage.CleanPendingList(oid(args[0], i))
+		return pages, true, err
 	})
 	t["brin_summarize_new_values"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (int32, bool, error) {
 		return 0, true, isIndex(c, args[0], i, "brin", "BRIN")
