@@ -131,7 +131,6 @@ const (
 	SegmentReuse
 	NarrowDelete
 	KeyAsIndex
-	SpanRewrite
 	TypedLiterals
 
 	// Caches.
@@ -270,7 +269,6 @@ var names = [count]string{
 	SegmentReuse:             "segment-reuse",
 	NarrowDelete:             "narrow-delete",
 	KeyAsIndex:               "key-as-index",
-	SpanRewrite:              "span-rewrite",
 	TypedLiterals:            "typed-literals",
 	AutoParameterization:     "auto-parameterization",
 	AdaptiveParameterization: "adaptive-parameterization",

@@ -191,9 +191,7 @@ func (s *Store) Empty(span kv.Span) bool {
 func (s *Store) ExciseSpan(ctx context.Context, span kv.Span) error {
 	s.checkpointMu.RLock()
 	defer s.checkpointMu.RUnlock()
-	keys := pebble.KeyRange{Start: AppendBare(nil, span.Start), End: AppendBare(nil, span.End)}
-	s.announceRange(keys.Start, keys.End)
-	return Wrap("excise", s.Excise(ctx, keys))
+	return Wrap("excise", s.Excise(ctx, pebble.KeyRange{Start: AppendBare(nil, span.Start), End: AppendBare(nil, span.End)}))
 }
 
 // RewriteFile compacts the live part of an sstable, so that the file becomes obsolete.

@@ -53,9 +53,6 @@ func (v *salvager) survey(t tableEntry) tableEntry {
 			return
 		}
 		v.lose(t, f.classify(v.readDeletions(t, reader)))
-		if _, old := reader.UserProperties[replacementProperty]; old && t.sequence >= v.cut {
-			t.sequence = v.cut - 1 // the files that it has replaced are gone
-		}
 		if t.smallest == nil {
 			_ = newTableScan(v, t, f).from(reader, nil, func(e entry) bool { t.smallest = bytes.Clone(e.key); return false })
 		}

@@ -66,7 +66,7 @@ func (v *salvager) replay(batch []byte) uint64 {
 		switch kind {
 		case pebble.InternalKeyKindLogData:
 			continue
-		case pebble.InternalKeyKindRangeDelete, pebble.InternalKeyKindExcise:
+		case pebble.InternalKeyKindRangeDelete:
 			v.deletions = append(v.deletions, rangeDeletion{key, value, sequence})
 		case pebble.InternalKeyKindIngestSST:
 			n, _ := binary.Uvarint(key)

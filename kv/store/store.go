@@ -9,7 +9,6 @@
 //	S1  Every key given to Pebble comes from AppendBare or AppendVersion.
 //	S2  A versioned key is set only once, and removed by SingleDelete or Run.Remove.
 //	S3  After the first failed sync or commit no call succeeds, and OnFatal has been called once.
-//	S4  While the store is in use, data is written by methods of Store, not of Pebble, so that a Replacement learns of it.
 package store
 
 import (
@@ -78,8 +77,6 @@ type Store struct {
 	sums            sync.Mutex
 	checkpointMu    sync.RWMutex // held shared during an ingestion, and exclusively during a checkpoint
 	manifestCreated atomic.Bool  // Pebble has created a MANIFEST since the start
-	replacements    replacements
-	excised         atomic.Bool // there may be new remnants, see ReleaseRemnants
 }
 
 // Pebble's tuning, and the names of files.
@@ -254,7 +251,6 @@ func (s *Store) open(o Options) error {
 		return Wrap("open "+rows, err)
 	}
 	s.DB = db
-	s.excised.Store(true)
 	if version < s.format.version {
 		if err := writeFormat(o.FS, o.Dir, s.format.version); err != nil {
 			return errors.Join(fmt.Errorf("write %s: %w", formatFile, err), s.closeDB())
@@ -455,18 +451,12 @@ type Run struct {
 // NewRun begins an sstable for ingestion, whose keys must be set in order. A file that overlaps no other is never
 // compacted, so it gets its final compression now: a fast one, or the stronger zstd if squeezed is true.
 func (s *Store) NewRun(squeezed bool) (*Run, error) {
-	options := s.finalOptions()
+	options := s.opts.MakeWriterOptions(0, s.DB.TableFormat())
+	options.DisableValueBlocks = true // see spanPolicy
 	if squeezed {
 		options.Compression, options.BlockSize = sstable.BalancedCompression, squeezedBytes
 	}
 	return s.newRun(options)
-}
-
-// finalOptions are for a file that may never be compacted.
-func (s *Store) finalOptions() sstable.WriterOptions {
-	options := s.opts.MakeWriterOptions(0, s.DB.TableFormat())
-	options.DisableValueBlocks = true // see spanPolicy
-	return options
 }
 
 // transientOptions are for a file that the next compaction will rewrite. Its blocks are row-oriented rather than
@@ -635,13 +625,6 @@ func (s *Store) IngestRuns(ctx context.Context, runs []*Run) error {
 	}
 	s.checkpointMu.RLock()
 	defer s.checkpointMu.RUnlock()
-	for _, r := range runs {
-		for _, part := range append(r.earlier, r) {
-			if meta, err := part.w.Metadata(); err == nil && meta.HasPointKeys {
-				s.announceRange(meta.SmallestPoint.UserKey, meta.LargestPoint.UserKey)
-			}
-		}
-	}
 	// Make sure that the WAL has a record first. A failed ingestion uses up sequence numbers, and checkWALs would take
 	// such a gap before the WAL's first record for lost writes.
 	if err := s.LogData(nil, pebble.NoSync); err != nil {
@@ -675,7 +658,7 @@ func (s *Store) Update(fill func(b *pebble.Batch) error) error {
 	if err := fill(b); err != nil {
 		return Wrap("write", err)
 	}
-	if err := s.Apply(b, pebble.NoSync); err != nil {
+	if err := s.DB.Apply(b, pebble.NoSync); err != nil {
 		s.Fail(fmt.Errorf("apply: %w", err))
 	}
 	return s.Failed()

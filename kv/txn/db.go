@@ -304,14 +304,8 @@ func (db *DB) Vacuum(ctx context.Context, spans ...kv.Span) (kv.VacuumStats, err
 
 // Compact implements kv.DB.
 func (db *DB) Compact(ctx context.Context, spans ...kv.Span) error {
-	if err := db.pipeline.Space.Compact(ctx, spans...); err != nil {
-		return err
-	}
-	return db.store.ReleaseRemnants(ctx, true)
+	return db.pipeline.Space.Compact(ctx, spans...)
 }
-
-// AllowRewrites decides whether garbage collection may rewrite spans (see kv.ForbidRewrites). At first it may.
-func (db *DB) AllowRewrites(on bool) { db.pipeline.GC.AllowRewrites(on) }
 
 // Checkpoint implements kv.DB.
 func (db *DB) Checkpoint() error { return db.store.Checkpoint() }
