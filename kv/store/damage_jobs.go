@@ -188,10 +188,24 @@ func (s *Store) Empty(span kv.Span) bool {
 }
 
 // ExciseSpan removes a span from all files without reading it. A compaction would read even the deleted data.
+//
+// It fails if the keys next to the span cannot be read. Pebble takes such an error for the end of the file, and would drop
+// everything beyond it.
 func (s *Store) ExciseSpan(ctx context.Context, span kv.Span) error {
 	s.checkpointMu.RLock()
 	defer s.checkpointMu.RUnlock()
-	return Wrap("excise", s.Excise(ctx, pebble.KeyRange{Start: AppendBare(nil, span.Start), End: AppendBare(nil, span.End)}))
+	keys := pebble.KeyRange{Start: AppendBare(nil, span.Start), End: AppendBare(nil, span.End)}
+	it, err := s.NewIter(nil)
+	if err != nil {
+		return Wrap("excise", err)
+	}
+	if it.SeekLT(keys.Start); it.Error() == nil {
+		it.SeekGE(keys.End)
+	}
+	if err := it.Close(); err != nil {
+		return Wrap("excise", err)
+	}
+	return Wrap("excise", s.Excise(ctx, keys))
 }
 
 // RewriteFile compacts the live part of an sstable, so that the file becomes obsolete.
