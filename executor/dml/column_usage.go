@@ -161,3 +161,10 @@ func showsRow(err error) bool {
 	e, ok := errors.AsType[*pgerr.Error](err)
 	return ok && (e.Code == pgerr.CheckViolation || e.Code == pgerr.NotNullViolation)
 }
+
+// withoutDetail removes the detail of an error for which showsRow holds, since it shows columns that were not read.
+func withoutDetail(err error) error {
+	e := *pgerr.Of(err)
+	e.Detail = ""
+	return &e
+}

@@ -552,7 +552,7 @@ func (c *Modify) updateRow(row *vector.Batch, h lockedRow, columns []int16, valu
 	}
 	if err := w.run(checkPhase, &r); err != nil {
 		if showsRow(err) && (h.partial && c.byKey.Complete() == nil || !c.usageOf(w, h.value).all && w.fetchRest(h.value, old, fresh) == nil) {
-			return cmp.Or(w.checkConstraints(fresh, 0), err)
+			return cmp.Or(w.checkConstraints(fresh, 0), withoutDetail(err)) // a volatile check may pass this time
 		}
 		return err
 	}

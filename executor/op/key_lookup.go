@@ -11,7 +11,7 @@ type KeyLookup interface {
 	// Stored returns the encoding of the row that Next has returned. partial reports whether columns were left out.
 	Stored() (row []byte, partial bool)
 	// Narrow lets the operator leave out the table's columns that are not needed, in a row that table.Table.Patch accepts. Their
-	// vectors then have an unspecified value, which an earlier row had or which is not null.
+	// vectors then have an unspecified value that is not null.
 	Narrow(needed func(id expr.ColumnID, number int16) bool)
 	// Complete decodes the columns that were left out into their vectors.
 	Complete() error

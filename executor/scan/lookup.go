@@ -111,6 +111,9 @@ func (l *Lookup) Next(int) (*vector.Batch, error) {
 		l.stored = append(l.stored[:0], row...)
 		if l.partial = l.rest.numbers != nil && l.table.Patchable(row); l.partial {
 			cols = &l.needed
+			for _, v := range l.rest.out { // an earlier row's null would fail a NOT NULL constraint
+				v.Nulls.Clear(0)
+			}
 		}
 	}
 	if err := l.decode(row, cols); err != nil {

@@ -79,3 +79,21 @@ func TestShortStatementsCountAlike(t *testing.T) {
 		t.Errorf("with the shortcuts:\n%s\nwithout them:\n%s", outcomes[0], outcomes[1])
 	}
 }
+
+// A row that is decoded whole and then filtered out leaves no null behind for the next, partial row.
+func TestPartialRowAfterNull(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run(`CREATE TABLE t (id int PRIMARY KEY, a int, v int); INSERT INTO t VALUES (1, NULL, 0);
+		ALTER TABLE t ADD e int; INSERT INTO t VALUES (2, 2, 1, 0)`)
+	c := n.As("postgres")
+	c.Run("SET plan_cache_mode = force_generic_plan")
+	c.Run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+	n.Run("DELETE FROM t WHERE id = 1")
+	n.Run("ALTER TABLE t ALTER a SET NOT NULL")
+	update := prepare(t, c, "UPDATE t SET v = v + 1 WHERE id = $1 AND v > 0")
+	for _, id := range []string{"2", "2", "2", "1", "2"} {
+		if got := update(id); !strings.HasPrefix(got, "UPDATE") {
+			t.Errorf("row %s: %s", id, got)
+		}
+	}
+}
