@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -196,6 +197,10 @@ func (s *Session) learning(momentary func()) (end func()) {
 // moment returns the time to which 'now' and 'today' refer. It marks the analysis as not cacheable.
 func (s *Session) moment() datetime.Timestamp {
 	s.lifts.momentary = true
+	if s.binding && s.env.Txn == nil {
+		s.boundAt = cmp.Or(s.boundAt, s.engine.Now())
+		return s.boundAt
+	}
 	return s.env.TxnTime
 }
 

@@ -104,8 +104,9 @@ func (s *Session) bindPortal(ctx context.Context, p *Prepared, portal, statement
 		old.run.close()
 		old.run = nil
 	}
+	s.binding = true
 	params, err := s.parseParameters(ctx, p, portal, formats, values, direct)
-	if err != nil {
+	if s.binding = false; err != nil {
 		return err
 	}
 	q := old

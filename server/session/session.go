@@ -142,6 +142,10 @@ type Session struct {
 	portals     map[string]*Portal
 	sparePortal *Portal // a closed unnamed portal for the next Bind, or nil
 	unnamed     int     // counter for generated portal names
+	// binding is set while Bind parses parameters. If one of them was 'now' or 'today' outside a transaction, boundAt is its
+	// time, at which the next transaction counts as begun.
+	binding bool
+	boundAt datetime.Timestamp
 
 	positions parser.Positions // in the last long text that was bound: a script, or the body of a function
 
@@ -585,6 +589,7 @@ func (s *Session) exit(i *interrupt.Context) {
 // Sync ends an implicit transaction.
 func (s *Session) Sync(ctx context.Context) error {
 	s.positions = parser.Positions{} // releases the text
+	s.boundAt = 0
 	defer s.endTrace(nil)
 	if s.block {
 		return nil

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 
 	"datapunk/catalog"
@@ -84,7 +85,7 @@ func (s *Session) begin() {
 			s.env.Eval.DefaultCollation, s.env.Eval.Ctype = d.Collation, d.CtypeKinds()
 		}
 	}
-	s.env.TxnTime = s.env.StatementTime
+	s.env.TxnTime, s.boundAt = cmp.Or(s.boundAt, s.env.StatementTime), 0
 	s.log.begun++
 	s.setTxnTimeout(c.txnTimeout)
 }

@@ -97,3 +97,14 @@ func TestPartialRowAfterNull(t *testing.T) {
 		}
 	}
 }
+
+// The parameter 'now' is the start of the statement's own transaction, and not of the previous one.
+func TestParameterNow(t *testing.T) {
+	n := nodetest.Start(t)
+	same := prepare(t, n.As("postgres"), "SELECT WHERE $1::timestamptz = now()")
+	for range 3 {
+		if got := same("now"); got != "SELECT 1" {
+			t.Error(got)
+		}
+	}
+}
