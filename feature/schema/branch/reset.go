@@ -333,6 +333,11 @@ func (p *restoration) apply() error {
 		case !ok || id.OID < desc.FirstUser || want.Storage == 0:
 		case !p.replaced[want.Storage]:
 			want.Storage, inUse[have.Storage] = have.Storage, true
+			if want.Index != nil && have.Index != nil { // the layout belongs to the storage, and REINDEX may have changed it
+				index := *want.Index
+				index.PostingLists, index.Compact, index.BareKeys = have.Index.PostingLists, have.Index.Compact, have.Index.BareKeys
+				want.Index = &index
+			}
 		default:
 			if err := f.renew(want); err != nil {
 				return err
