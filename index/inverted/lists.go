@@ -48,12 +48,13 @@ type limits struct {
 	smallBytes   int // segments below this size are always merged
 	segmentBytes int // no merge makes a larger segment
 	heldRemovals int // the pending removals that a search keeps in memory
+	oldEpochs    int // a long transaction keeps each epoch that it writes to, and every search reads them all
 }
 
 var defaultLimits = limits{
 	fanout: threshold.PostingFanout, chunkRows: threshold.PostingChunkRows, blockBytes: threshold.PostingBlockBytes,
 	mergeRows: threshold.PostingMergeRows, bufferBytes: threshold.PostingBufferBytes, smallBytes: threshold.PostingSmallBytes,
-	segmentBytes: threshold.PostingSegmentBytes, heldRemovals: threshold.PostingHeldRemovals,
+	segmentBytes: threshold.PostingSegmentBytes, heldRemovals: threshold.PostingHeldRemovals, oldEpochs: 4,
 }
 
 // The byte after the storage id. A search finds out by one scan what is pending, and whether there are direct entries. A

@@ -298,7 +298,7 @@ func (f *fixture) act(r *rand.Rand, c *client, wait kv.Wait) {
 
 func randomLimits(r *rand.Rand) limits {
 	return limits{fanout: 2 + r.IntN(4), chunkRows: 1 + r.IntN(6), blockBytes: 1 + r.IntN(150), mergeRows: 1 + r.IntN(30), bufferBytes: 50 + r.IntN(2000),
-		smallBytes: r.IntN(300), segmentBytes: 500 << r.IntN(8), heldRemovals: r.IntN(8)}
+		smallBytes: r.IntN(300), segmentBytes: 500 << r.IntN(8), heldRemovals: r.IntN(8), oldEpochs: r.IntN(5)}
 }
 
 func (f *fixture) merge(p Pass) {

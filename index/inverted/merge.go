@@ -26,6 +26,7 @@ type Pass struct {
 	Entries, Bytes int
 
 	began, flushed, drained bool
+	takesCurrent            bool // too many epochs are old to begin another, so the pass merges from the current one too
 }
 
 // Merge runs a pass to its end, in transactions of a session. prepare is called at the start of each, and may be nil.
@@ -58,8 +59,9 @@ func (x *Lists) step(ctx context.Context, txn kv.Txn, p *Pass) (done bool, err e
 	}
 	before := m.encode()
 	if !p.began {
-		p.began = true
-		err = x.endEpoch(ctx, txn, &m)
+		if p.began, p.takesCurrent = true, len(m.old) >= x.oldEpochs; !p.takesCurrent {
+			err = x.endEpoch(ctx, txn, &m)
+		}
 	} else if inputs := x.chooseSegments(&m, p); inputs != nil && p.flushed {
 		err = x.compact(ctx, txn, &m, inputs)
 	} else if done = p.drained; !done {
@@ -133,14 +135,18 @@ func (x *Lists) flush(ctx context.Context, txn kv.Txn, m *manifest, p *Pass) (dr
 			return false, err
 		}
 	}
-	rows, stop, err := x.lockRows(ctx, txn, m.old)
+	epochs := m.old
+	if p.takesCurrent {
+		epochs = append(slices.Clip(epochs), oldEpoch{number: m.epoch})
+	}
+	rows, stop, err := x.lockRows(ctx, txn, epochs)
 	if err != nil {
 		return false, err
 	}
 	// Read the entries again, since they may have changed before their rows were locked.
 	var taken kv.Batch
 	var old []oldEpoch
-	for i, e := range m.old {
+	for i, e := range epochs {
 		span := x.epochSpan(e)
 		var left []byte // the first key that stays
 		err := scanLatest(ctx, txn, span, kv.ScanOptions{}, func(key, value []byte) error {
@@ -165,6 +171,8 @@ func (x *Lists) flush(ctx context.Context, txn kv.Txn, m *manifest, p *Pass) (dr
 		})
 		if err != nil {
 			return false, err
+		} else if e.number == m.epoch {
+			break
 		} else if open[i] {
 			old = append(old, e)
 		} else if left != nil {
