@@ -57,6 +57,11 @@ rows() {
   run posts TABLES=posts CLIENTS=4 MODE=simple bench/rows.sh
   row "posts with uuid keys: an author's newest" PostgreSQL ^posts-author
   row 'posts with uuid keys: inserts with four GIN indexes' PostgreSQL ^posts-insert
+  run changes bench/changes.sh
+  row 'deleting 5 % of a table with uuid keys, with cascades' PostgreSQL '^cascade '
+  row 'ADD PRIMARY KEY there' PostgreSQL '^primary-key'
+  row 'CREATE INDEX there' PostgreSQL '^create-index'
+  row 'deleting every second row, and VACUUM' PostgreSQL '^both-'
   run pages bench/pages.sh
   row "an application's pages under uuid keys" PostgreSQL '^(page|grouped-count|newest) '
   row 'a count just after a third of that table was updated' PostgreSQL '^updated-count '

@@ -46,9 +46,9 @@ func btreeColumns(f indexFigures) []*vector.Vector {
 		number(0), number(0), vector.Value(types.Float8, density), null(types.Float8)}
 }
 
-// ginColumns reports an empty pending list: entries go straight into the index.
+// ginColumns leaves the size of the pending list unknown: it has no pages, and is merged in the background.
 func ginColumns(indexFigures) []*vector.Vector {
-	return []*vector.Vector{null(types.Int4), vector.Value(types.Int4, int32(0)), number(0)}
+	return []*vector.Vector{null(types.Int4), null(types.Int4), null(types.Int8)}
 }
 
 func hashColumns(f indexFigures) []*vector.Vector {

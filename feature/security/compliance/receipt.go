@@ -56,8 +56,8 @@ var probes = []probe{
 
 // everywhere are the places that any erasure leaves.
 var everywhere = []residue{
-	{Place: "storage", State: "remains", Detail: "Old row versions, column segments, the write-ahead log and the Raft log, on every node.",
-		Until: "no snapshot needs them, and their files have been compacted or recycled; no time is scheduled"},
+	{Place: "storage", State: "remains", Detail: "Old row versions, column segments, the lists of GIN indexes, the write-ahead log and the Raft log, on every node.",
+		Until: "VACUUM has run, no snapshot needs them, and their files have been compacted or recycled; no time is scheduled"},
 	{Place: "backups", State: "unknown", Detail: "The server has no list of dumps, copied databases, or backups outside its present archive.", Until: "unknown"},
 	{Place: "server log", State: "unknown", Detail: "Logged statements and errors may have values.", Until: "unknown"},
 	{Place: "unrelated data", State: "unknown", Until: "unknown",
