@@ -133,11 +133,11 @@ func TestShortcuts(t *testing.T) {
 	}{
 		{"INSERT INTO t VALUES (1)", desc.OnInsert, nil, 0},
 		{"INSERT INTO t VALUES (1)", desc.OnInsert, selfReference, checkBeforeWrite},
-		{"INSERT INTO t VALUES (1)", desc.OnInsert, deferrable, sortedWrites | checkBeforeWrite},
+		{"INSERT INTO t VALUES (1)", desc.OnInsert, deferrable, sortedWrites | checkBeforeWrite | partialRows},
 		{"INSERT INTO t VALUES (1) ON CONFLICT DO NOTHING", desc.OnInsert, nil, sortedWrites | checkBeforeWrite},
 		{"INSERT INTO t VALUES (1) RETURNING a", desc.OnInsert, nil, sortedWrites | wholeBatch},
 		{"UPDATE t SET b = 1", desc.OnUpdate, selfReference, 0},
-		{"UPDATE t SET a = 1", desc.OnUpdate, nil, wholeBatch},
+		{"UPDATE t SET a = 1", desc.OnUpdate, nil, wholeBatch | partialRows},
 		{"DELETE FROM t", desc.OnDelete, selfReference, 0},
 		{"MERGE INTO t USING (SELECT 1) s ON true WHEN MATCHED THEN DELETE", desc.OnDelete, nil,
 			allShortcuts &^ (reuseRows | skipReread | prelockRows)},
