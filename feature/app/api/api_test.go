@@ -150,7 +150,7 @@ func TestLifetimesFollowTheCalendar(t *testing.T) {
 	want("max(expires)", "datapunk.api_keys")
 	want("max(previous_expires)", "datapunk.api_keys")
 	want("max(expires)", "datapunk.signing_keys")
-	token, err := jose.ParseSigned(c.Run(`SELECT datapunk.sign_jwt('{"role": "member"}', '1 year')`), []jose.SignatureAlgorithm{jose.ES256})
+	token, err := jose.ParseSignedCompact(c.Run(`SELECT datapunk.sign_jwt('{"role": "member"}', '1 year')`), []jose.SignatureAlgorithm{jose.ES256})
 	nodetest.Must(t, err)
 	want("to_timestamp(exp)", "json_to_record('"+string(token.UnsafePayloadWithoutVerification())+"') AS claims (exp bigint)")
 }
