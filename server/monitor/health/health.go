@@ -51,7 +51,7 @@ type Store struct {
 	Public        func() Public
 }
 
-// Engine tells whether the node leads. *session.Engine implements it.
+// Engine reports whether the node is the leader. *session.Engine implements it.
 type Engine interface {
 	Follows() bool
 	VerifyLeadership(context.Context) error

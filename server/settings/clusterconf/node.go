@@ -101,7 +101,7 @@ func (s Store) PrepareToLead(ctx context.Context, m *member.Member) error {
 	return s.applySettings()
 }
 
-// Report sends this node's configuration to the leader. Reported tells whether it has arrived.
+// Report sends this node's configuration to the leader. Reported reports whether it has arrived.
 func (n *Node) Report(ctx context.Context, m *member.Member) {
 	_ = n.deliverSettings(m, func(r Report) error { return m.AskLeader(ctx, AskSettings, r, nil) })
 }

@@ -203,7 +203,7 @@ func searchOption(d *pg.DefElem) desc.SearchOption {
 }
 
 // alterSearchDictionary binds ALTER TEXT SEARCH DICTIONARY, which sets options, or removes those without a value. It creates
-// the dictionary anew, so its files are read again.
+// the dictionary again, so its files are reread.
 func (b *Binder) alterSearchDictionary(n *pg.AlterTSDictionaryStmt) (logical.Utility, error) {
 	id, err := b.builtinNamed(desc.ClassTSDictionary, bind.Names(n.Dictname))
 	return &logical.AlterPlaced{What: dictionaryWords, Object: id, Change: func(o desc.PlacedObject) error {
