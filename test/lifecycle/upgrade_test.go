@@ -138,6 +138,35 @@ func TestUpgradeDump(t *testing.T) {
 	u.carryOn()
 }
 
+// members lists the objects of extensions that a user's object can depend on. A migration may move a function to another schema.
+const members = `SELECT extname || ': ' || coalesce(proname || '(' || oidvectortypes(proargtypes) || ')', pg_describe_object(classid, objid, 0)) AS member, prokind
+	FROM pg_depend JOIN pg_extension e ON e.oid = refobjid LEFT JOIN pg_proc p ON classid = 'pg_proc'::regclass AND p.oid = objid
+	WHERE refclassid = 'pg_extension'::regclass AND deptype = 'e' AND extname <> 'plpgsql'`
+
+// A dump names the members of an extension whose privileges have changed, and those that users' objects depend on.
+func TestUpgradeDumpOfAllExtensions(t *testing.T) {
+	testsize.Slow(t)
+	u := startOld(t, false)
+	u.admin.Run("CREATE DATABASE extended")
+	u.in("postgres", "extended", `DO $$ DECLARE n name; BEGIN
+		FOR n IN SELECT name FROM pg_available_extensions LOOP EXECUTE format('CREATE EXTENSION IF NOT EXISTS %I CASCADE', n); END LOOP;
+		FOR n IN SELECT nspname FROM pg_namespace WHERE oid >= 16384 OR nspname = 'public' LOOP
+			EXECUTE format('GRANT USAGE ON SCHEMA %1$I TO app; GRANT SELECT ON ALL TABLES IN SCHEMA %1$I TO app; GRANT SELECT ON ALL SEQUENCES IN SCHEMA %1$I TO app;
+				REVOKE ALL ON ALL ROUTINES IN SCHEMA %1$I FROM PUBLIC; GRANT ALL ON ALL ROUTINES IN SCHEMA %1$I TO app', n);
+		END LOOP; END $$`)
+	old := u.dial("postgres", "extended").Run("SELECT member FROM (" + members + ") m WHERE prokind IS DISTINCT FROM 'p'")
+	file := u.dump("postgres", "extended")
+	u.replaceBinary()
+	u.admin.Run("CREATE DATABASE restored")
+	u.restore(file, "restored")
+	current := strings.Split(u.dial("postgres", "restored").Run("SELECT member FROM ("+members+") m"), "\n")
+	for member := range strings.SplitSeq(old, "\n") {
+		if !slices.Contains(current, member) {
+			t.Errorf("%s is gone", member)
+		}
+	}
+}
+
 // A prepared transaction holds up the migration of one extension after its first statements, so that the kill finds it half done.
 func TestUpgradeKilled(t *testing.T) {
 	testsize.Slow(t)

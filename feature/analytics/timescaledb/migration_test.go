@@ -81,7 +81,7 @@ func TestFailingMigration(t *testing.T) {
 	})
 }
 
-// The dump has views that call every function which a migration has moved or renamed, and privileges on routines that no longer exist.
+// The dump has views that call every function which today's routines no longer use, and privileges on routines that no longer exist.
 func TestRestoreCallsOfEarlierSignatures(t *testing.T) {
 	testsize.Slow(t)
 	nodetest.Need(t, "psql")
@@ -99,6 +99,9 @@ func TestRestoreCallsOfEarlierSignatures(t *testing.T) {
 	c.Want(sums, "1 2")
 	c.Want("TABLE altered", "7|f")
 	c.Want("SELECT proc_name, application_name = 'renamed' FROM timescaledb_information.jobs ORDER BY 1", "policy_compression|f", "policy_retention|t")
+	c.Want("SELECT has_new_defaults, create_hypertable, run_refresh_policy FROM helpers", "t|t|")
+	c.Run("TABLE helpers_of_policies")
+	c.Want("SELECT proc_name FROM timescaledb_information.jobs WHERE hypertable_name = 'c' ORDER BY 1", "policy_compression", "policy_retention")
 }
 
 // Dumps of 0.3 and 0.4 have privileges on signatures that have changed since.

@@ -1042,7 +1042,7 @@ BEGIN
   EXECUTE format('CREATE VIEW timescaledb_information.stat_chunk_activity AS SELECT %s FROM _timescaledb_functions.refuse(true, %L) OFFSET 0', columns, 'stat_chunk_activity');
 END $$;
 
--- Earlier signatures. Migrations moved or renamed them while users' views and SQL-standard bodies were bound to them, so dumps have these names.
+-- Functions of earlier releases. Users' views and SQL-standard bodies may be bound to them, so their dumps call them by these names.
 
 CREATE FUNCTION _timescaledb_functions.add_dimension(hypertable regclass, dimension _timescaledb_functions.dimension_info, if_not_exists bool = false) RETURNS void
 LANGUAGE sql AS $$ SELECT @extschema@.add_dimension($1, $2, $3) $$;
@@ -1071,6 +1071,15 @@ CREATE FUNCTION _timescaledb_functions.refresh_in_one_batch(job_id int, config j
 BEGIN
   CALL _timescaledb_functions.policy_refresh_continuous_aggregate(job_id, config);
 END $$;
+CREATE FUNCTION _timescaledb_functions.add_retention_policy(relation regclass, drop_after anycompatible = NULL::text, if_not_exists bool = false,
+  schedule_interval interval = NULL, initial_start timestamptz = NULL, timezone text = NULL, drop_created_before interval = NULL) RETURNS int
+LANGUAGE sql AS $$ SELECT @extschema@.add_retention_policy($1, $2, $3, $4, $5, $6, $7) $$;
+CREATE FUNCTION _timescaledb_functions.add_compression_policy(hypertable regclass, compress_after anycompatible = NULL::text, if_not_exists bool = false,
+  schedule_interval interval = NULL, initial_start timestamptz = NULL, timezone text = NULL, compress_created_before interval = NULL) RETURNS int
+LANGUAGE sql AS $$ SELECT @extschema@.add_compression_policy($1, $2, $3, $4, $5, $6, $7) $$;
+CREATE FUNCTION _timescaledb_functions.create_hypertable(regclass, name, text, bool, bool, bool, name, int) RETURNS bool AS 'MODULE_PATHNAME', 'ts_create_hypertable' LANGUAGE C;
+CREATE FUNCTION _timescaledb_functions.run_refresh_policy(oid, text, text) RETURNS void AS 'MODULE_PATHNAME', 'ts_run_refresh_policy' LANGUAGE C;
+CREATE FUNCTION _timescaledb_functions.has_new_defaults() RETURNS bool AS 'MODULE_PATHNAME', 'ts_has_new_defaults' LANGUAGE C STABLE;
 
 -- END DEFINITIONS
 

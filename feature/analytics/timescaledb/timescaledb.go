@@ -89,7 +89,7 @@ func symbol(name string) *function.Impl {
 		impl = ext.Function(dropChunk)
 	case "ts_lock_to_attach":
 		impl = ext.Function(lockToAttach)
-	case "ts_has_new_defaults": // alter_job of release 0.5 calls it during a rolling upgrade
+	case "ts_has_new_defaults": // for callers from release 0.5
 		impl = ext.Function(func(ext.Session, ext.Row) (any, error) { return true, nil })
 	case "ts_check_job":
 		impl = ext.Function(checkJob)

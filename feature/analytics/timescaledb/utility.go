@@ -54,7 +54,7 @@ func mayGrantObsolete(n *pg.Node) bool {
 }
 
 // restoreObsoleteGrant restores the privileges that an earlier release has dumped for a signature that is gone. They pass to
-// its successors, as in a migration. Those of an internal routine are skipped.
+// its successors, as in a migration. Those of an internal procedure are skipped.
 func restoreObsoleteGrant(s ext.Session, n *pg.Node, next func(*pg.Node) (string, error)) (string, error) {
 	if s.Setting("check_function_bodies") != "off" { // every dump sets it
 		return next(n)

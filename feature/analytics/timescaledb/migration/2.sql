@@ -3,7 +3,7 @@ SELECT pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
 
 ALTER TABLE _timescaledb_config.restored_buckets ADD total_bytes bigint NOT NULL DEFAULT 0;
 
--- These get other signatures, which take over their privileges in migration 3. Migration 4 drops them.
+-- These get other signatures, which take over their privileges in migration 3. Migration 4 drops the procedure.
 DO $$
 DECLARE
   routine regprocedure;

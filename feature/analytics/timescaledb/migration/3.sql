@@ -57,7 +57,8 @@ BEGIN
   FOR r IN SELECT DISTINCT ON (successor.oid) successor.oid::regprocedure AS routine, moved.proacl FROM pg_extension, pg_proc moved, pg_proc successor
     WHERE extname = 'timescaledb' AND moved.pronamespace = '_timescaledb_functions'::regnamespace AND successor.pronamespace = extnamespace
       AND successor.proname = moved.proname AND (moved.proname <> 'add_dimension' OR successor.proargtypes = moved.proargtypes)
-      AND successor.oid > '_timescaledb_functions.upgraded_at()'::regprocedure::oid AND successor.proowner = quote_ident(CURRENT_USER)::regrole::oid
+      AND '_timescaledb_functions.upgraded_at()'::regprocedure::oid BETWEEN moved.oid AND successor.oid
+      AND successor.proowner = quote_ident(CURRENT_USER)::regrole::oid
     ORDER BY successor.oid, moved.oid DESC
   LOOP
     CONTINUE WHEN r.proacl IS NULL;

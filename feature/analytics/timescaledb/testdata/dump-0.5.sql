@@ -71,6 +71,16 @@ CREATE VIEW public.hashed AS
 CREATE VIEW public.hashed_by_name AS
  SELECT 1 AS done
    FROM _timescaledb_functions.add_dimension('public.b'::regclass, 'n'::name, 2) add_dimension(add_dimension);
+CREATE TABLE public.c (
+    ts timestamp without time zone NOT NULL
+);
+CREATE VIEW public.helpers AS
+ SELECT _timescaledb_functions.has_new_defaults() AS has_new_defaults,
+    _timescaledb_functions.create_hypertable('public.c'::regclass, 'ts'::name, '1 day'::text, true, false, false, NULL::name, NULL::integer) AS create_hypertable,
+    (_timescaledb_functions.run_refresh_policy(('public.daily'::regclass)::oid, NULL::text, NULL::text))::text AS run_refresh_policy;
+CREATE VIEW public.helpers_of_policies AS
+ SELECT _timescaledb_functions.add_retention_policy('public.c'::regclass, '100 years'::text, drop_created_before => NULL::interval) AS add_retention_policy,
+    _timescaledb_functions.add_compression_policy('public.c'::regclass, '100 years'::text, compress_created_before => NULL::interval) AS add_compression_policy;
 CREATE VIEW public.refresh AS
  SELECT _timescaledb_functions.add_continuous_aggregate_policy('public.daily'::regclass, NULL::text, NULL::text, '1 day'::interval, initial_start => '2100-01-01 00:00:00+00'::timestamp with time zone) AS add_continuous_aggregate_policy;
 CREATE VIEW public.refreshed AS
@@ -108,6 +118,7 @@ CREATE INDEX daily_day_idx ON public.daily USING btree (day DESC);
 ALTER INDEX public.sale_ts_idx ATTACH PARTITION _timescaledb_internal.sale_p20240101_ts_idx;
 ALTER INDEX public.sale_ts_idx ATTACH PARTITION _timescaledb_internal.sale_p20240102_ts_idx;
 REVOKE ALL ON FUNCTION _timescaledb_functions.compress_chunk(uncompressed_chunk regclass, if_not_compressed boolean) FROM PUBLIC;
+REVOKE ALL ON FUNCTION _timescaledb_functions.has_new_defaults() FROM PUBLIC;
 REVOKE ALL ON PROCEDURE _timescaledb_functions.convert_to_columnstore(IN chunk regclass, IN if_not_columnstore boolean) FROM PUBLIC;
 REVOKE ALL ON FUNCTION _timescaledb_functions.run_refresh_policy(oid, text, text) FROM PUBLIC;
 REFRESH MATERIALIZED VIEW public.daily;
