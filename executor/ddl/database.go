@@ -69,8 +69,8 @@ func (x databaseDDL) createDatabase(u *logical.CreateDatabase) error {
 			return pgerr.Newf(pgerr.InvalidParameterValue, "new LC_CTYPE (%s) is incompatible with the LC_CTYPE of the template database (%s)", d.Ctype, template.Ctype).
 				WithHint("Use the same LC_CTYPE as in the template database, or use template0 as template.")
 		}
-		if release := template.StoredRelease(); release != "" { // the mark belongs to the objects
-			d.Config = append(d.Config, desc.ReleaseSetting+"="+release)
+		if entry := template.SessionUserEntry(); entry != "" { // it describes the objects
+			d.Config = append(d.Config, entry)
 		}
 	} else {
 		d.ASCIICase, d.Collation = true, wanted

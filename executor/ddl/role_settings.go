@@ -100,9 +100,8 @@ func (x roleDDL) changedSettings(list []string, u *logical.Configure) ([]string,
 	if err != nil {
 		return nil, err
 	}
-	at := slices.IndexFunc(list, func(o string) bool {
-		return len(o) > len(name) && o[len(name)] == '=' && strings.EqualFold(o[:len(name)], name)
-	})
+	key, _ := desc.ParseSetting(name)
+	at := slices.IndexFunc(list, func(o string) bool { stored, _ := desc.ParseSetting(o); return strings.EqualFold(stored, key) })
 	list = slices.Clone(list)
 	switch {
 	case u.Reset && at >= 0:

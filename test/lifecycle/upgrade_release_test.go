@@ -28,8 +28,8 @@ func (u *upgrade) serveSessionUser() (want func(part string)) {
 
 // confirm expects the data API to refuse requests until a superuser confirms the database.
 func (u *upgrade) confirm(want func(part string)) {
-	want("datapunk.compatible_release")
-	u.admin.Run("ALTER DATABASE postgres SET datapunk.compatible_release = '0.4'")
+	want("datapunk.api_session_user_checked")
+	u.admin.Run("ALTER DATABASE postgres SET datapunk.api_session_user_checked = on")
 }
 
 func TestUpgradeGuardsSessionUser(t *testing.T) {

@@ -198,7 +198,7 @@ func TestUpgradeStoppedCluster(t *testing.T) {
 	u.addDatabases()
 	var steps []string
 	if u.from03 { // the data API waits for this confirmation
-		steps = append(steps, "ALTER DATABASE shop SET datapunk.compatible_release = '0.4'")
+		steps = append(steps, "ALTER DATABASE shop SET datapunk.api_session_user_checked = on")
 	}
 	u.cluster.ReplaceAll(u.current, steps...)
 	u.unlisted = false

@@ -12,6 +12,7 @@ package api
 import (
 	"embed"
 
+	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/types"
 )
@@ -34,6 +35,7 @@ func init() {
 		Settings: []ext.Setting{
 			{Name: databaseSetting, Kind: "string", Default: "postgres", Context: "sighup", About: "Sets the database of data API requests whose path names none."},
 			{Name: authenticatorSetting, Kind: "string", Default: "authenticator", Context: "sighup", About: "Sets the session_user of data API requests; empty means the request's role."},
+			{Name: desc.SessionUserChecked, Kind: "enum", Default: "auto", Options: []string{"auto", "on", "off"}, Context: "superuser", About: "Confirms that a database's code does not take session_user for the role of a data API request; off refuses requests."},
 			{Name: fanOutSetting, Kind: "integer", Default: defaultFanOut, Unit: "ms", Max: 1e9, Context: "sighup",
 				About: "Sets the time limit of data API requests whose nesting multiplies rows; 0 is none."},
 			{Name: poolSetting, Kind: "integer", Default: "20", Min: 1, Max: 1000, Context: "postmaster", About: "Sets the maximum number of sessions of the data API."},

@@ -10,16 +10,19 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/setting"
 )
 
 // checkConfirmed refuses a database whose code may expect session_user to be the request's role. That was so in release 0.3,
 // and in 0.5 under a policy such as "author = session_user", which now lets roles read each other's rows (decision 084).
 // It also returns the policy, if that is the reason, which clients are not told.
 func checkConfirmed(h ext.Host, c catalog.Snapshot, d *desc.Database) (_ *Error, policy string) {
-	subject := "a database from release 0.3"
+	_, value := desc.ParseSetting(d.SessionUserEntry())
+	checked, decided := setting.ParseBool(cmp.Or(value, h.Setting(desc.SessionUserChecked)))
+	subject := "a database that may have code for release 0.3"
 	switch authenticator := h.Setting(authenticatorSetting); {
-	case d.UnmarkedBefore04() || cmp.Or(d.StoredRelease(), h.Setting(desc.ReleaseSetting)) != "0.4":
-	case d.StoredRelease() != "" || authenticator == "":
+	case !checked && (decided || !d.ASCIICase || cmp.Or(h.Setting(desc.ReleaseMark), "0.4") != "0.4"): // 0.4 introduced ASCIICase
+	case checked || authenticator == "":
 		return nil, ""
 	default:
 		policy = c.MemoDefinitions(sessionUserKey(authenticator), func() any { return policyOnSessionUser(c, authenticator) }).(string)
@@ -29,8 +32,8 @@ func checkConfirmed(h ext.Host, c catalog.Snapshot, d *desc.Database) (_ *Error,
 		subject = "a database with a policy on session_user, which is the same for all requests,"
 	}
 	return Errorf(http.StatusInternalServerError, "55000", "the data API does not serve %s until a superuser confirms it", subject).
-		WithHint("Replace session_user by current_user where it means the request's role. Then run ALTER DATABASE %s SET %s = '0.4'.",
-			ext.QuoteName(d.Name), desc.ReleaseSetting), policy
+		WithHint("Replace session_user by current_user where it means the request's role. Then run ALTER DATABASE %s SET %s = on.",
+			ext.QuoteName(d.Name), desc.SessionUserChecked), policy
 }
 
 type sessionUserKey string

@@ -59,7 +59,7 @@ func TestOldDatabaseBehavesLikeANewOne(t *testing.T) {
 		return s
 	}
 	post(500, "/auth/v1/signup", key, "{}")
-	c.Run("ALTER DATABASE words SET datapunk.compatible_release = 0.4")
+	c.Run("ALTER DATABASE words SET datapunk.api_session_user_checked = on")
 	s := post(200, "/auth/v1/signup", key, "{}")
 	post(200, "/storage/v1/object/docs/a", s.Access, "one")
 	c.Want("SELECT author FROM storage.objects", "service_role false")

@@ -22,13 +22,12 @@ func configsOf(shared catalog.Snapshot, role *desc.Role, db *desc.Database) [][]
 func ApplyStored(vars *guc.Values, shared catalog.Snapshot, role *desc.Role, db *desc.Database, warn func(*pgerr.Error)) {
 	for i, list := range configsOf(shared, role, db) {
 		for _, c := range list {
-			if name, value, ok := strings.Cut(c, "="); ok {
-				source := [...]string{"global", "database", "user", "database user"}[i]
-				if err := vars.SetInitial(name, value, source); err != nil { // privileges were checked when it was stored
-					e := pgerr.Of(err)
-					e.Severity = "WARNING"
-					warn(e)
-				}
+			name, value := desc.ParseSetting(c)
+			source := [...]string{"global", "database", "user", "database user"}[i]
+			if err := vars.SetInitial(name, value, source); err != nil { // privileges were checked when it was stored
+				e := pgerr.Of(err)
+				e.Severity = "WARNING"
+				warn(e)
 			}
 		}
 	}

@@ -14,9 +14,11 @@ func TestCopyKeepsReleaseMark(t *testing.T) {
 	n.Run("CREATE DATABASE copied TEMPLATE words")
 	n.Run("CREATE DATABASE fresh")
 	connect(t, n, "words").Run("SELECT dolt_branch('b')")
-	for database, want := range map[string]string{"words/b": "unknown", "copied": "unknown", "fresh": "0.4"} {
-		connect(t, n, database).Want("SHOW datapunk.compatible_release", want)
+	for database, want := range map[string]string{"words/b": "off", "copied": "off", "fresh": "auto"} {
+		connect(t, n, database).Want("SELECT coalesce(current_setting('datapunk.api_session_user_checked', true), 'auto')", want)
 	}
+	// Nodes of release 0.5 read the entry during a rolling upgrade.
+	n.Want("SELECT setconfig FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase WHERE datname = 'copied'", "{datapunk.compatible_release=unknown}")
 }
 
 func TestRelationSizeInOldDatabase(t *testing.T) {

@@ -231,7 +231,8 @@ func neverServedBy05(e *maintenance.Node) map[types.OID]bool {
 	all := map[types.OID]bool{}
 	shared, _ := e.Catalog.Latest(0)
 	for d := range shared.All(desc.ClassDatabase) {
-		all[d.ID().OID] = d.(*desc.Database).UnmarkedBefore04()
+		db := d.(*desc.Database) // 0.4 introduced ASCIICase, and 0.5 marked each older database that it served
+		all[db.OID] = !db.ASCIICase && db.OID != desc.EmptyDatabase && db.SessionUserEntry() == ""
 	}
 	return all
 }

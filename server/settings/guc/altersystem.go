@@ -50,7 +50,8 @@ func (g *Values) mayAlterSystem(command, name string) error {
 // alterSystem validates and writes one setting. A nil value removes it. source is for the history.
 func (g *Values) alterSystem(name string, value *string, source string) error {
 	d := setting.Find(name)
-	if d == nil && strings.Contains(name, ".") && !strings.HasPrefix(strings.ToLower(name), "datapunk.") {
+	removed := value == nil && g.node.Given(strings.ToLower(name)) // an earlier release may have set it
+	if d == nil && strings.Contains(name, ".") && (removed || !strings.HasPrefix(strings.ToLower(name), "datapunk.")) {
 		if err := CheckParameter(name); err != nil {
 			return err
 		} else if err := g.checkCustom(name, value); err != nil {
