@@ -29,19 +29,29 @@ func (c Code) Class() string { return string(c[:2]) }
 // Named gives the codes of a condition's name in PL/pgSQL, nil if there is none.
 func Named(condition string) []Code {
 	var list []Code
-	for _, c := range conditions {
-		if c.name == condition {
+	for _, c := range codes {
+		if c.condition == condition && condition != "" {
 			list = append(list, c.code)
 		}
 	}
 	return list
 }
 
+// Known reports whether PostgreSQL defines the code.
+func (c Code) Known() bool {
+	for _, known := range codes {
+		if known.code == c {
+			return true
+		}
+	}
+	return false
+}
+
 // Condition is the name by which PL/pgSQL calls the code, or "".
 func (c Code) Condition() string {
-	for _, known := range conditions {
-		if known.code == c {
-			return known.name
+	for _, known := range codes {
+		if known.code == c && known.condition != "" {
+			return known.condition
 		}
 	}
 	return ""

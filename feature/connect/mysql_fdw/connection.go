@@ -124,7 +124,7 @@ func commandError(err error, sql string) error {
 	out := pgerr.Newf(pgerr.ConnectionFailure, "connection to the remote server failed: %v", err)
 	if e, ok := errors.AsType[*mysql.MySQLError](err); ok {
 		code := pgerr.Code(e.SQLState[:])
-		if code.Name() == "" {
+		if !code.Known() {
 			code = pgerr.FdwError
 		}
 		out = pgerr.New(cmp.Or(errorCodes[e.Number], code), strings.ToValidUTF8(e.Message, "?")).WithDetail("MySQL error %d.", e.Number)
