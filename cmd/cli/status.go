@@ -69,9 +69,7 @@ func printStatus(ctx context.Context, conn *pgconn.PgConn) error {
 		}
 	}
 	health := conn.ExecParams(ctx, "SELECT * FROM pg_datapunk.health WHERE name <> 'quorum'", nil, nil, nil, nil).Read()
-	if e := (*pgconn.PgError)(nil); !errors.As(health.Err, &e) || pgerr.Code(e.Code) != pgerr.UndefinedTable { // older nodes lack the view
-		failures = append(failures, health.Err)
-	}
+	failures = append(failures, health.Err)
 	for _, row := range health.Rows {
 		switch state := string(row[1]); {
 		case state == "ok":
@@ -89,7 +87,7 @@ func printStatus(ctx context.Context, conn *pgconn.PgConn) error {
 	return nil
 }
 
-// placementColumns includes the region if any node has one. Older nodes have no such column.
+// placementColumns includes the region if any node has one.
 func placementColumns(ctx context.Context, conn *pgconn.PgConn) string {
 	const query = "SELECT id FROM datapunk.nodes n WHERE to_jsonb(n) ->> 'region' IS NOT NULL"
 	if len(conn.ExecParams(ctx, query, nil, nil, nil, nil).Read().Rows) > 0 {
@@ -98,10 +96,10 @@ func placementColumns(ctx context.Context, conn *pgconn.PgConn) string {
 	return "zone"
 }
 
-// withRemedy returns the detail of a row of datapunk.health, followed by its remedy. Older nodes have no such column.
+// withRemedy returns the detail of a row of datapunk.health, followed by its remedy.
 func withRemedy(row [][]byte) string {
 	detail := string(row[2])
-	if len(row) < 4 || strings.Contains(detail, string(row[3])) {
+	if strings.Contains(detail, string(row[3])) {
 		return detail
 	}
 	return detail + "\n  " + string(row[3])
