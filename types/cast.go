@@ -29,11 +29,6 @@ type Cast struct {
 	Method         CastMethod
 }
 
-// Allows reports whether the cast may be used in a context.
-func (c *Cast) Allows(context CastContext) bool {
-	return context == Explicit || c.Context == Implicit || context == c.Context
-}
-
 var casts, castList = loadCasts()
 
 // FindCast returns the built-in cast between two types, or nil.

@@ -136,7 +136,6 @@ const NoCollation OID = 1
 const (
 	DefaultCollation OID = 100
 	CCollation       OID = 950
-	PosixCollation   OID = 951
 )
 
 // In a database with a locale, the default collation has an OID in this range, which determines its order (decision 092).

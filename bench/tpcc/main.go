@@ -93,7 +93,7 @@ func work(ctx context.Context, url string, client int, until time.Time) (tally, 
 		return t, err
 	}
 	defer conn.Close(ctx)
-	terminal := &terminal{newRandom(*seed, uint64(client)), conn, client%*warehouses + 1, *warehouses}
+	terminal := &terminal{newRandom(*seed, uint64(client)), client%*warehouses + 1, *warehouses}
 	for time.Now().Before(until) {
 		k, start := terminal.choose(), time.Now()
 		err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error { return mix[k].run(terminal, ctx, tx) })

@@ -14,7 +14,6 @@ import (
 // terminal is one client, who works for one warehouse. Its statements are prepared when they first run.
 type terminal struct {
 	random
-	conn       *pgx.Conn
 	warehouse  int
 	warehouses int
 }

@@ -42,7 +42,6 @@ const (
 	ClassComment    types.OID = 2609
 	ClassExtension  types.OID = 3079
 	ClassCollation  types.OID = 3456
-	ClassSettings   types.OID = 2964
 	ClassLanguage   types.OID = 2612
 	ClassStatistics types.OID = 2619
 	// The built-in objects of the following classes come from the embedded tables (facts/*.tsv).

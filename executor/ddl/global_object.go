@@ -46,13 +46,7 @@ func (x objectDDL) createGlobalObject(u *logical.CreatePlain) error {
 	if err := x.Writer.Put(x.Context, o); err != nil {
 		return err
 	}
-	if u.Parts != nil {
-		for _, part := range u.Parts(o) {
-			if err := x.Writer.Put(x.Context, part); err != nil {
-				return err
-			}
-		}
-	}
+
 	if u.Done != nil {
 		u.Done()
 	}

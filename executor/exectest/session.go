@@ -13,7 +13,6 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/optest"
 	"datapunk/index/column"
-	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
@@ -166,7 +165,6 @@ func (s *session) Stored(text string, table *desc.Relation) (expr.Expr, []logica
 }
 
 func (s *session) LockReferenced(types.OID) (catalog.Snapshot, error) { return s.snapshot(), nil }
-func (s *session) Notice(e *pgerr.Error)                              { s.db.env.Notice(e) }
 
 func (*session) RowCount(uint32, int64, int64, int64)           {}
 func (*session) MayLook(*desc.Relation) error                   { return nil }

@@ -307,7 +307,6 @@ func (t *projectClone) Next(budget int) (*vector.Batch, error) {
 // shorter sets are padded with nulls.
 type ProjectSet struct {
 	env   *op.Env
-	node  *plan.Project
 	in    op.Operator
 	calls []*scan.SetCall // nil: a plain expression
 	exprs []*eval.Eval
@@ -325,7 +324,7 @@ type ProjectSet struct {
 // NewProjectSet returns a ProjectSet over in. A set-returning call inside a larger expression, as in generate_series(1,
 // 3) + 1, becomes an extra input column over which the rest of the expression is evaluated.
 func NewProjectSet(env *op.Env, node *plan.Project, in op.Operator) (*ProjectSet, error) {
-	s := &ProjectSet{env: env, node: node, in: in, out: op.NewBatch(node.Out, 1)}
+	s := &ProjectSet{env: env, in: in, out: op.NewBatch(node.Out, 1)}
 	layout := eval.Layout(plan.Layout(node.Input.Output()))
 	width := len(node.Input.Output())
 	extended := eval.Layout{}

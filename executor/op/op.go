@@ -40,7 +40,6 @@ import (
 	"datapunk/index/ranked"
 	"datapunk/ingest/format"
 	"datapunk/internal/budget"
-	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
@@ -160,7 +159,6 @@ type Session interface {
 	Fire(*Firing) ([]*vector.Vector, error)
 	// ChangeCatalog updates a row of a system catalog, or deletes it if there is no new row.
 	ChangeCatalog(ctx context.Context, table *desc.Relation, old, new []*vector.Vector) error
-	Notice(*pgerr.Error)
 	// Files checks the user's privileges and opens the data files that a table function in FROM reads, such as Parquet
 	// or CSV files. values holds the evaluated arguments of the call.
 	Files(interrupt func() error, x *expr.FileRows, values []*vector.Vector) (format.Table, error)

@@ -14,7 +14,6 @@ import (
 // fetching its table row.
 type entryReader struct {
 	*scanContext
-	spans  *spanBuilder
 	in     *spanReader
 	filter entryFilter
 }

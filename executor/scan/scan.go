@@ -132,7 +132,7 @@ func (s *Table) connect() {
 	spans.scanContext, out.scanContext = c, c
 	s.prefetch = prefetcher{scanContext: c, spans: spans}
 	s.reader = spanReader{scanContext: c, spans: spans, prefetch: &s.prefetch, out: out}
-	s.entries = entryReader{scanContext: c, spans: spans, in: &s.reader}
+	s.entries = entryReader{scanContext: c, in: &s.reader}
 	s.stored = storedRows{scanContext: c, out: out}
 	s.fetcher = rowFetcher{scanContext: c, stored: &s.stored, prefetch: &s.prefetch, out: out}
 	s.byKey = keySource{scanContext: c, spans: spans, fetcher: &s.fetcher, out: out}

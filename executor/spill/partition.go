@@ -15,7 +15,6 @@ const maxUsed = 40
 type Partitions struct {
 	space   *Space
 	kind    Kind
-	memory  *Memory
 	columns []*types.Type
 	used    uint // bits of the hash, from the top, that are equal in all rows
 	bits    uint
@@ -28,7 +27,7 @@ type Partitions struct {
 // NewPartitions returns 2^bits empty hash partitions. The parameter used is the number of leading hash bits that
 // earlier levels have consumed; the following bits select the partition.
 func (s *Space) NewPartitions(k Kind, columns []*types.Type, m *Memory, used, bits uint) (*Partitions, error) {
-	p := &Partitions{space: s, kind: k, memory: m, columns: columns, used: used, bits: bits}
+	p := &Partitions{space: s, kind: k, columns: columns, used: used, bits: bits}
 	var err error
 	if p.file, err = s.Create(k); err != nil {
 		return nil, err

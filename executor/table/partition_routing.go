@@ -42,7 +42,6 @@ type Route struct {
 
 // level is the routing state for one partitioned table.
 type level struct {
-	table  *desc.Relation
 	scheme *partition.Scheme
 	keys   []*eval.Eval // for each key that is an expression, else nil
 	hashes []*eval.Eval // for hash partitioning, the hash of each key
@@ -207,7 +206,7 @@ func unwrapRowError(err error) error {
 }
 
 func (r *Route) open(t *desc.Relation, numbers map[int16]int16) (*level, error) {
-	l := &level{table: t, scheme: partition.Of(r.catalog, t)}
+	l := &level{scheme: partition.Of(r.catalog, t)}
 	if r.descendsFrom(t.Leaving) {
 		l.scheme = partition.WithLeaving(r.catalog, t)
 	}

@@ -60,7 +60,6 @@ type Table struct {
 type KeyColumn struct {
 	keycodec.Column
 	Number int16       // the column number, or 0 for an expression
-	Expr   string      // the stored expression
 	Place  index.Place // where an index entry stores the column
 	// Derived says what is stored in place of the column's values (see Deriver).
 	Derived index.Derivation
@@ -186,7 +185,7 @@ func openIndex(x *desc.Relation, excludes *desc.Unique, catalog Catalog) (*Index
 			as = catalog.Type(k.As)
 		}
 		keys[n] = access.Key(x.Index, n, t, as)
-		i.Keys = append(i.Keys, KeyColumn{Column: keys[n].Column, Number: k.Column, Expr: k.Expr, Derived: keys[n].Derived})
+		i.Keys = append(i.Keys, KeyColumn{Column: keys[n].Column, Number: k.Column, Derived: keys[n].Derived})
 		if excludes != nil {
 			class := cmp.Or(k.OpClass, system.OperatorClass(system.AccessMethod(x.Index.Method), t, ""))
 			i.strategies = append(i.strategies, system.StrategyIn(catalog, class, excludes.Operators[n]))

@@ -61,8 +61,8 @@ type Window struct {
 }
 
 // layout holds the column positions at which the sections of a buffered row end: first the input columns, then the
-// partition keys, then the order keys. The arguments of the calls follow.
-type layout struct{ input, partition, order int }
+// partition keys. The order keys and the arguments of the calls follow.
+type layout struct{ input, partition int }
 
 // New compiles a window node's keys, frame and calls, and returns a Window over in, which must be sorted by the
 // partition and order keys.
@@ -78,7 +78,6 @@ func New(env *op.Env, node *plan.Window, in op.Operator) (*Window, error) {
 	for _, o := range node.Order {
 		computed = append(computed, o.Expr)
 	}
-	w.layout.order = w.layout.partition + len(node.Order)
 	for _, n := range node.Calls {
 		c, err := newCall(w, n, w.layout.input+len(computed))
 		if err != nil {

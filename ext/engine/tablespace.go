@@ -13,9 +13,8 @@ import (
 // Tablespaces is the storage of one node.
 type Tablespaces interface {
 	DB() kv.DB
-	// Tiers and Storages are those of the meta group's store.
+	// Tiers are those of the meta group's store.
 	Tiers() *store.Tiers
-	Storages(*desc.Relation) Storages
 	// EachStore calls a function for that and for the node's replicas of data groups, and returns its first error.
 	EachStore(func(TieredStore) error) error
 	// Sync moves all files now.

@@ -2,7 +2,6 @@
 package remote
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -15,7 +14,6 @@ import (
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
-	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/retry"
 	"datapunk/internal/s3"
@@ -30,12 +28,9 @@ type Store struct {
 	S3        func(url string) (*s3.Endpoint, error)
 	Spooler   format.Spooler
 	Interrupt func() error
-	Clock     clock.Clock // nil for the wall clock
 
 	cache cache
 }
-
-func (s *Store) now() time.Time { return cmp.Or[clock.Clock](s.Clock, clock.Wall{}).Now() }
 
 // List implements files.Store. An HTTP URL is never a pattern.
 func (s *Store) List(pattern string) ([]string, error) {
@@ -249,6 +244,6 @@ func (r *resource) refusal(response *http.Response, failure *s3.Error) error {
 	if !failure.Transient() {
 		return e
 	}
-	wait, _ := RetryAfter(response, r.store.now())
+	wait, _ := RetryAfter(response, time.Now())
 	return transient{e, wait}
 }

@@ -8,6 +8,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"datapunk/ingest/files"
 	"datapunk/internal/budget"
@@ -74,7 +75,7 @@ func (s *Store) listObjects(pattern string) (names []string, versions map[string
 			return nil
 		}
 		name := "s3://" + bucket + "/" + found
-		names, versions[name] = append(names, name), listedVersion(o, s.now())
+		names, versions[name] = append(names, name), listedVersion(o, time.Now())
 		return memory.Add(300 + len(found) + len(o.ETag))
 	})
 	if err == s3.ErrListing {

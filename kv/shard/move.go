@@ -20,8 +20,6 @@ type Move struct {
 	Buckets placement.BucketSet
 	// BytesPerSecond throttles the initial copy; 0 means unlimited.
 	BytesPerSecond int64
-	// Progress, if not nil, is called with the number of bytes copied so far.
-	Progress func(bytes int64)
 }
 
 const (
@@ -188,9 +186,7 @@ func (m *mover) round(ctx context.Context) (rows int64, err error) {
 func (m *mover) account(ctx context.Context, bytes int64, began time.Time) error {
 	n := m.db.node
 	n.Counters.MovedBytes.Add(bytes)
-	if m.bytes += bytes; m.Progress != nil {
-		m.Progress(m.bytes)
-	}
+	m.bytes += bytes
 	if m.BytesPerSecond == 0 || m.since != nil {
 		return nil
 	}

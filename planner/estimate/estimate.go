@@ -30,7 +30,6 @@ const (
 	DefaultMatch    = 0.005
 	DefaultDistinct = 200
 	DefaultNull     = 0.005
-	DefaultRows     = 1000
 )
 
 // Column holds the statistics and uniqueness of a query column, for selectivity estimation.

@@ -476,9 +476,8 @@ type (
 	// CTEScan reads a materialized WITH query.
 	CTEScan struct {
 		Base
-		CTE    *CTE
-		Source []expr.ColumnID // the CTE's columns, one for each output
-		Alias  string
+		CTE   *CTE
+		Alias string
 	}
 
 	// WorkTable reads the rows of the previous iteration of a RecursiveUnion.

@@ -3,7 +3,6 @@ package search
 import (
 	"datapunk/internal/stack"
 	"datapunk/planner/clause"
-	"datapunk/planner/hint"
 	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
 	"datapunk/planner/transform"
@@ -84,10 +83,4 @@ func (s *Search) query(q *logical.Query) (plan.Node, error) {
 		return nil, err
 	}
 	return s.sortAndLimit(q, node)
-}
-
-// With sets the planner hints of the statement, which may be nil, and returns s.
-func (s *Search) With(hints *hint.List) *Search {
-	s.Opts.Hints = hints
-	return s
 }

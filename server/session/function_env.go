@@ -416,8 +416,6 @@ func (o operators) ChangeCatalog(ctx context.Context, table *desc.Relation, old,
 	return o.s.ddl(ctx, w).ChangeCatalog(table, old, new)
 }
 
-func (o operators) Notice(e *pgerr.Error) { o.s.notice(e) }
-
 // ObserveLoad implements op.Session.
 func (o operators) ObserveLoad(ctx context.Context, t *desc.Relation, estimate float64) (op.LoadObserver, error) {
 	if o.s.engine.dryRun != nil {

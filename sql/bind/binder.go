@@ -54,8 +54,6 @@ type Options struct {
 	Params []*types.Type
 	// Infer allows parameters beyond Params.
 	Infer bool
-	// Cursor finds an open cursor's table for WHERE CURRENT OF.
-	Cursor func(name string) (types.OID, error)
 	// Interrupt returns an error if the statement was cancelled. It may be nil.
 	Interrupt func() error
 	// Positions, if not nil, is shared by the binders of all statements in a text, so that each need not count characters from
@@ -316,7 +314,6 @@ type query struct {
 	clause      Clause
 	aggregates  bool // an aggregate of this query level was found
 	outer       map[expr.ColumnID]bool
-	inAgg       bool // within an aggregate's arguments
 	inWindow    bool
 	keepUnknown bool
 	windows     []namedWindow

@@ -52,9 +52,7 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 	case fn.Agg.Kind == 'n' && n.AggWithinGroup:
 		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "%s is not an ordered-set aggregate, so it cannot have WITHIN GROUP", name)
 	}
-	if q.inAgg {
-		return nil, b.Errorf(n.Location, pgerr.GroupingError, "aggregate function calls cannot be nested")
-	}
+
 	agg := &expr.Aggregate{Typing: typing, Func: fn, Args: args, Star: n.AggStar, Distinct: n.AggDistinct, Variadic: variadic,
 		Form: aggregateForm(n), Position: n.Location + 1}
 	if fn.Agg.Kind == 'h' {

@@ -31,7 +31,7 @@ func (b *Binder) fromClause(s *scope, nodes []*pg.Node) error {
 		s.q.out.From = append(s.q.out.From, item)
 	}
 	for _, item := range s.items {
-		item.lateral, item.reach = false, true
+		item.reach = true
 	}
 	return nil
 }

@@ -34,7 +34,6 @@ type source struct {
 	visible bool                        // its columns may be named without the table (not under a JOIN alias)
 	named   bool                        // its columns may be named with the table
 	joined  bool                        // it is an operand of a JOIN
-	lateral bool                        // reachable only from LATERAL items
 	maybe   bool                        // an outer join may null-extend it
 	reach   bool                        // false if it exists but cannot be referenced from here; kept for the error message
 	barred  bool                        // cannot be referenced, despite LATERAL

@@ -53,9 +53,6 @@ func (f *Func) Variant(major int) *Func {
 	return f
 }
 
-// Revised returns the variant of f that computes as the registry's level does.
-func (r *Registry) Revised(f *Func) *Func { return f.Variant(r.level.Major()) }
-
 // Has reports whether f is a variant with a change.
 func (f *Func) Has(change compat.Change) bool { return f.RevisedIn >= change.Since }
 

@@ -49,13 +49,12 @@ type Operator struct {
 
 // AggFacts is one row of pg_aggregate.
 type AggFacts struct {
-	Kind        byte // n ordinary, o ordered set, h hypothetical set
-	Direct      int  // number of direct arguments
-	Row         []string
-	SortOp      types.OID
-	Transition  types.OID
-	TransType   types.OID
-	InitialNull bool
+	Kind       byte // n ordinary, o ordered set, h hypothetical set
+	Direct     int  // number of direct arguments
+	Row        []string
+	SortOp     types.OID
+	Transition types.OID
+	TransType  types.OID
 }
 
 // Registry holds the built-in functions and operators, and optionally a database's user-defined functions, operators and casts.
@@ -427,7 +426,7 @@ func readFunc(f []string) *Func {
 func readAggregate(f []string) *AggFacts {
 	direct, _ := strconv.Atoi(f[2])
 	return &AggFacts{Kind: f[1][0], Direct: direct, Row: f, SortOp: types.FactOID(f[15]), Transition: types.FactOID(f[3]),
-		TransType: types.FactOID(f[16]), InitialNull: f[20] == `\N`}
+		TransType: types.FactOID(f[16])}
 }
 
 // braced splits {a,b,""} as array_out prints simple elements.

@@ -41,10 +41,9 @@ type (
 
 	// ChangeOwner is ALTER … OWNER TO.
 	ChangeOwner struct {
-		What    string
-		Object  desc.ID
-		Owner   types.OID
-		Missing string
+		What   string
+		Object desc.ID
+		Owner  types.OID
 	}
 
 	// CreateView is CREATE [OR REPLACE] VIEW.

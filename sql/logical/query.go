@@ -410,11 +410,10 @@ func (c *FunctionCall) Numbers() []int16 {
 
 // ValuesRef is VALUES in FROM.
 type ValuesRef struct {
-	Rows    [][]expr.Expr
-	Alias   string
-	Cols    []Col
-	Lateral bool
-	Mark    Mark
+	Rows  [][]expr.Expr
+	Alias string
+	Cols  []Col
+	Mark  Mark
 }
 
 // JoinKind is the kind of a join.

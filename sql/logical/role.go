@@ -49,7 +49,6 @@ type (
 
 	// CreateRole creates a role. Password is as given, plain or a verifier.
 	CreateRole struct {
-		What     string // ROLE, USER, GROUP: words of the tag
 		Role     desc.Role
 		Password *string
 		In       []types.OID // roles it becomes a member of

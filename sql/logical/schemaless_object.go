@@ -7,8 +7,7 @@ type (
 	CreatePlain struct {
 		What   string // EVENT TRIGGER, PUBLICATION, SUBSCRIPTION
 		Object desc.PlainObject
-		Parts  func(of desc.PlainObject) []desc.Object // nil if it has none
-		Done   func()                                  // reports notices after the creation; may be nil
+		Done   func() // reports notices after the creation; may be nil
 		// IfNotExists makes it no error if the object exists.
 		IfNotExists bool
 		Refresh     *Refresh // of a subscription that connects, else nil

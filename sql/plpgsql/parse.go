@@ -73,7 +73,7 @@ func Parse(source string, sig *Signature, catalog Catalog) (*Function, error) {
 	if err := budget.Check(int64(parser.TreeSize(source))); err != nil {
 		return nil, err
 	}
-	p := &parse{scanner: scanner{source: source, latest: 1}, Signature: sig, catalog: catalog, f: &Function{Source: source, Result: -1, Conflict: sig.Conflict, Strict: sig.Strict}}
+	p := &parse{scanner: scanner{source: source, latest: 1}, Signature: sig, catalog: catalog, f: &Function{Result: -1, Conflict: sig.Conflict, Strict: sig.Strict}}
 	err := p.function()
 	if err != nil {
 		e := pgerr.Of(err)

@@ -19,7 +19,6 @@ import (
 
 // Function is a function's text as a tree.
 type Function struct {
-	Source string
 	Data   []*Datum // variables, by number
 	Body   *Block
 	Found  int   // the variable FOUND

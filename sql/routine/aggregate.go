@@ -60,7 +60,7 @@ func facts(d *desc.Function) *function.AggFacts {
 	number := func(n types.OID) string { return strconv.FormatUint(uint64(n), 10) }
 	flag := func(b bool) string { return strconv.FormatBool(b)[:1] }
 	kind := letter(a.Kind, 'n')
-	return &function.AggFacts{Kind: kind[0], Direct: int(a.Direct), SortOp: a.SortOp, Transition: a.Func, TransType: a.Type, InitialNull: a.Initial == nil,
+	return &function.AggFacts{Kind: kind[0], Direct: int(a.Direct), SortOp: a.SortOp, Transition: a.Func, TransType: a.Type,
 		Row: []string{number(d.OID), kind, strconv.Itoa(int(a.Direct)), number(a.Func), number(a.Final), number(a.Combine), number(a.Serialize), number(a.Deserialize),
 			number(m.Func), number(m.Inverse), number(m.Final), flag(a.Extra), flag(m.Extra), letter(a.Modify, 'r'), letter(m.Modify, 'r'), number(a.SortOp),
 			number(a.Type), strconv.Itoa(int(a.Space)), number(m.Type), strconv.Itoa(int(m.Space)), nullable(a.Initial), nullable(m.Initial)}}

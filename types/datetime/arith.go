@@ -420,21 +420,3 @@ func age(neg bool, a, b *fields) (Interval, error) {
 	}
 	return v, nil
 }
-
-// Overlaps is the SQL operator for two pairs of comparable ends, each pair in
-// either order.
-func Overlaps[T ~int32 | ~int64](s1, e1, s2, e2 T) bool {
-	if s1 > e1 {
-		s1, e1 = e1, s1
-	}
-	if s2 > e2 {
-		s2, e2 = e2, s2
-	}
-	switch {
-	case s1 > s2:
-		return s1 < e2
-	case s1 < s2:
-		return s2 < e1
-	}
-	return true
-}

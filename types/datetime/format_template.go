@@ -36,15 +36,14 @@ type pattern struct {
 }
 
 type node struct {
-	kind     nodeKind
-	pat      *pattern
-	text     string
-	fm       bool
-	tm       bool
-	th       bool
-	thUpper  bool
-	spelling bool
-	quoted   bool
+	kind    nodeKind
+	pat     *pattern
+	text    string
+	fm      bool
+	tm      bool
+	th      bool
+	thUpper bool
+	quoted  bool
 }
 
 // patterns by first byte, longest names first where one is a prefix of another.
@@ -131,8 +130,7 @@ func parseTemplate(f string) []node {
 				case "th":
 					n.th = true
 					f = f[2:]
-				case "SP", "sp":
-					n.spelling = true
+				case "SP", "sp": // ignored, as in PostgreSQL
 					f = f[2:]
 				}
 			}

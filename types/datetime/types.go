@@ -59,7 +59,6 @@ const (
 	unixEpochSeconds               = 946684800 // 2000-01-01 in Unix time
 	epochJulian                    = 2451545
 	unixJulian                     = 2440588
-	maxZoneSeconds                 = 16 * 3600 // exclusive
 )
 
 // DateOrder is the order of day, month and year in ambiguous input.

@@ -167,12 +167,6 @@ func Elem(b []byte, i int) []byte {
 	return c.value(i)
 }
 
-// Key returns the key of pair i of an object.
-func Key(b []byte, i int) string {
-	c := open(b)
-	return c.key(i)
-}
-
 // Each calls fn for each element or pair (key is "" in an array) until it returns
 // false.
 func Each(b []byte, fn func(i int, key string, value []byte) bool) {

@@ -32,7 +32,6 @@ const (
 type lexer struct {
 	text        string
 	start, stop int
-	prev        int
 	kind        token
 	line        int
 	lineStart   int
@@ -48,7 +47,6 @@ func wordByte(c byte) bool {
 
 func (l *lexer) next() error {
 	s, text := l.stop, l.text
-	l.prev = l.stop
 	for s < len(text) && (text[s] == ' ' || text[s] == '\t' || text[s] == '\n' || text[s] == '\r') {
 		if text[s] == '\n' {
 			l.line++

@@ -34,17 +34,6 @@ func (m *Moments) Add(d Decimal) {
 	}
 }
 
-// Sub takes one value out; false as Sum.Sub.
-func (m *Moments) Sub(d Decimal) bool {
-	if !m.sum.Sub(d) {
-		return false
-	}
-	if d.kind == kindFinite {
-		m.square(d, true)
-	}
-	return true
-}
-
 // square adds or takes off the square of a number.
 func (m *Moments) square(d Decimal, minus bool) {
 	to := m.of(d)
@@ -118,9 +107,6 @@ func (m *Moments) Merge(o *Moments) {
 		m.others.accumulate(o.total(), false)
 	}
 }
-
-// Avg is the mean, as Sum.Avg.
-func (m *Moments) Avg() (Decimal, bool, error) { return m.sum.Avg() }
 
 // Variance returns the sample or population variance; ok is false when there
 // are too few values (SQL null).

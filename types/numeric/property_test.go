@@ -161,3 +161,66 @@ func FuzzDecode(f *testing.F) {
 		DecodeBinary(b)
 	})
 }
+
+// DecodeKey reads the key at the head of b and returns the value at its least
+// scale and the bytes used; XX001 if b is not one.
+func DecodeKey(b []byte) (d Decimal, n int, err error) {
+	n, err = SkipKey(b)
+	if err != nil {
+		return d, 0, err
+	}
+	h := b[0]
+	switch h {
+	case keyNaN:
+		return NaN, 1, nil
+	case keyPosInf:
+		return PosInf, 1, nil
+	case keyNegInf:
+		return NegInf, 1, nil
+	case keyZero:
+		return d, 1, nil
+	}
+	var flip byte
+	if h < keyZero {
+		flip, h = 0xFF, ^h
+	}
+	i := 1
+	var e int
+	if h == keyTiny || h == keyHuge {
+		e = (int(b[1]^flip)<<16 | int(b[2]^flip)<<8 | int(b[3]^flip)) - keyExpBias
+		i = 4
+	} else {
+		e = int(h) - keyNear + keyMinExp
+	}
+	digits := make([]byte, 0, 2*(n-i))
+	for ; i < n-1; i++ {
+		v := (b[i] ^ flip) - 1
+		digits = append(digits, '0'+v/10, '0'+v%10)
+	}
+	if digits[len(digits)-1] == '0' {
+		digits = digits[:len(digits)-1]
+	}
+	if len(digits) == 0 || e < -maxScale || e > maxIntDigits || len(digits)-e > maxScale {
+		return d, 0, errStorage
+	}
+	scale := len(digits) - e
+	if len(digits) <= 18 && scale >= 0 {
+		var v int64
+		for _, c := range digits {
+			v = v*10 + int64(c-'0')
+		}
+		if flip != 0 {
+			v = -v
+		}
+		return FromScaled(v, scale), n, nil
+	}
+	z, _ := new(big.Int).SetString(string(digits), 10)
+	if scale < 0 {
+		z.Mul(z, pow10(-scale))
+		scale = 0
+	}
+	if flip != 0 {
+		z.Neg(z)
+	}
+	return fromOwned(z, scale), n, nil
+}

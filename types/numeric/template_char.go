@@ -34,10 +34,7 @@ func (r *renderer) cur() byte {
 	return 0
 }
 
-// ToChar is to_char(numeric, text). Errors: 42601 template, 22003.
-func (d Decimal) ToChar(format string) (string, error) { return d.ToCharIn(format, Locales{}) }
-
-// ToCharIn is ToChar under the given locales.
+// ToCharIn is to_char(numeric, text) under the given locales. Errors: 42601 template, 22003.
 func (d Decimal) ToCharIn(format string, l Locales) (string, error) {
 	if format == "" {
 		return "", nil

@@ -71,3 +71,6 @@ func FuzzTemplate(f *testing.F) {
 		}
 	})
 }
+
+// ToChar is to_char(numeric, text). Errors: 42601 template, 22003.
+func (d Decimal) ToChar(format string) (string, error) { return d.ToCharIn(format, Locales{}) }

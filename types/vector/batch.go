@@ -44,15 +44,6 @@ func (b *Batch) Row(k int) int {
 	return k
 }
 
-// Truncate keeps the first n selected rows.
-func (b *Batch) Truncate(n int) {
-	if b.Sel != nil {
-		b.Sel = b.Sel[:n]
-	} else {
-		b.N = n
-	}
-}
-
 // HeapBytes returns the memory used by the out-of-line values of all columns.
 func (b *Batch) HeapBytes() (n int) {
 	for _, v := range b.Cols {

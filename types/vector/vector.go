@@ -298,36 +298,6 @@ func NewConst(v *Vector, i int) *Vector {
 	return c
 }
 
-// Consts returns a constant vector for each of v's first n rows. They share memory with v, which must not change afterwards.
-func Consts(v *Vector, n int) []Vector {
-	if v.form != decimals {
-		v.widen() // V4
-	}
-	out, size := make([]Vector, n), widths[v.phys]
-	var views []View
-	var buffers [][]byte
-	if v.phys == types.Bytes {
-		views, buffers = make([]View, n), make([][]byte, n)
-	}
-	for i := range out {
-		row, c := v.Index(i), &out[i]
-		c.Type, c.Const, c.phys, c.form, c.data, c.cap = v.Type, true, v.phys, decimals, unsafe.Add(v.data, uintptr(row)*size), 1
-		null := v.Nulls.Get(row)
-		if null {
-			c.Nulls = Bitmap{1}
-		}
-		if views == nil {
-			continue
-		}
-		if c.data = unsafe.Pointer(&views[i]); !null {
-			buffers[i] = v.Bytes(row)
-			views[i].Lent(buffers[i], 0, len(buffers[i]))
-			c.heap = Heap{buffers: buffers[i : i+1 : i+1], lent: 1}
-		}
-	}
-	return out
-}
-
 // Slice returns the rows [from, to) of a flat vector; from must be a multiple of 64. The result shares v's memory, and must not
 // be written or reset.
 func (v *Vector) Slice(from, to int) Vector {

@@ -23,7 +23,6 @@ import (
 // scan holds one page at a time.
 type scan struct {
 	paging
-	env        *function.Env
 	client     *Client
 	table      *fdw.Table
 	decoder    *connector.Decoder
@@ -46,7 +45,7 @@ func (wrapper) Scan(env *function.Env, r fdw.Request) (fdw.Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &scan{env: env, table: r.Table, paths: json.NewRunner(env), visited: map[[sha256.Size]byte]int{}, returned: map[[sha256.Size]byte]int{}}
+	s := &scan{table: r.Table, paths: json.NewRunner(env), visited: map[[sha256.Size]byte]int{}, returned: map[[sha256.Size]byte]int{}}
 	if s.client, err = newClient(remote, r.Table); err != nil {
 		return nil, err
 	}

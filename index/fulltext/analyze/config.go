@@ -78,16 +78,6 @@ func (a Analyzer) Read(text string, longest int, tooLong func()) *Reader {
 	return &Reader{config: a.Config, revised: a.Revised, text: NewTokenizer(text, a.Config.Ctype), longest: longest, tooLong: tooLong}
 }
 
-// Words is Analyzer.Words with the stemmers of the default compatibility level.
-func (c *Configuration) Words(text string, after, longest int, tooLong func()) iter.Seq[Word] {
-	return Analyzer{Config: c}.Words(text, after, longest, tooLong)
-}
-
-// Read is Analyzer.Read with the stemmers of the default compatibility level.
-func (c *Configuration) Read(text string, longest int, tooLong func()) *Reader {
-	return Analyzer{Config: c}.Read(text, longest, tooLong)
-}
-
 // Next goes on; it is false at the end of the text.
 func (r *Reader) Next() bool {
 	if !r.look(0) {

@@ -232,10 +232,6 @@ func (t *Mover) relations(yield func(*desc.Relation, tier.Target) bool) {
 func (t *Mover) Tiers() *store.Tiers { return t.Meta.Tiers() }
 func (t *Mover) DB() kv.DB           { return t.Routed }
 
-func (t *Mover) Storages(r *desc.Relation) engine.Storages {
-	return tieredStore{db: t.Meta}.Storages(r)
-}
-
 func (t tieredStore) Tiers() *store.Tiers { return t.db.Tiers() }
 func (t tieredStore) DB() kv.DB           { return t.db }
 

@@ -63,7 +63,6 @@ type Format struct {
 type Journal struct {
 	now   func() time.Time
 	start time.Time
-	pid   int
 	mu    struct {
 		sync.Mutex
 		format Format
@@ -76,7 +75,7 @@ type Journal struct {
 
 // New returns a journal that writes to files or, if files is nil, to stderr.
 func New(format Format, stderr io.Writer, files *Files, pid int, now func() time.Time) *Journal {
-	j := &Journal{now: now, start: now(), pid: pid}
+	j := &Journal{now: now, start: now()}
 	j.mu.stderr = stderr
 	j.mu.own = Client{PID: int32(pid), Start: j.start}
 	j.Change(format, files)

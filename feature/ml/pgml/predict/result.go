@@ -16,9 +16,6 @@ import (
 // Class returns the index of the most probable class, or -1 if the probabilities are NaN.
 func Class(outputs []float64) int { return slices.Index(outputs, slices.Max(outputs)) }
 
-// Value returns the result of pgml.predict for a row of outputs, with NaN for null.
-func Value(m *model.Model, outputs []float64) float64 { return value(classValues(m), outputs) }
-
 func value(classes, outputs []float64) float64 {
 	if len(classes) == 0 {
 		return outputs[0]
