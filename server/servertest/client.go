@@ -70,18 +70,6 @@ func StartWithSettings(t *testing.T, password string, settings map[string]string
 	return Dial(t, url+"&password="+password)
 }
 
-// WantDistributed fails the test unless a query runs on several nodes and returns the given rows.
-func (e *Client) WantDistributed(sql, want string) {
-	e.Helper()
-	e.Do("SET datapunk.distribute = always")
-	if plan := e.Do("EXPLAIN " + sql); !strings.Contains(plan, "datapunk.shares") {
-		e.Errorf("%s is not shared: %s", sql, plan)
-	}
-	if got, err := e.Try(sql); got != want || err != nil {
-		e.Errorf("%s: %s, %v, want %s", sql, got, err, want)
-	}
-}
-
 // Client is a connection whose methods fail the test at an error.
 type Client struct {
 	*testing.T
@@ -182,34 +170,6 @@ func (p Pair) AwaitCopied() {
 	p.Sub.Await("SELECT count(*) FROM pg_subscription_rel WHERE srsubstate NOT IN ('r', 's')", "0")
 }
 
-// WhileCopying subscribes to p, and has the publisher run a text in the midst of the copy of table a.
-func (p Pair) WhileCopying(sql string) {
-	p.Sub.Helper()
-	p.Pub.Do("INSERT INTO a VALUES (1)")
-	p.Sub.Do(`CREATE FUNCTION wait() RETURNS int LANGUAGE sql AS 'SELECT 1 FROM pg_catalog.pg_advisory_xact_lock(1)'; ALTER TABLE a ADD waited int DEFAULT wait()`,
-		"SELECT pg_advisory_lock(1)", fmt.Sprintf("CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION p", p.Pub.URL))
-	p.Sub.Cleanup(func() { p.Sub.Do("DROP SUBSCRIPTION s") })
-	p.Sub.Await("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted", "1")
-	p.Pub.Do(sql)
-	p.Sub.Do("SELECT pg_advisory_unlock(1)")
-	p.AwaitCopied()
-}
-
-// AwaitCaughtUp waits until the publisher knows that the subscriber has all of its commits.
-func (p Pair) AwaitCaughtUp() {
-	p.Pub.Helper()
-	at := p.Pub.Do("SELECT pg_current_wal_lsn()")
-	p.Pub.Await("SELECT replay_lsn >= '"+at+"' AND state = 'streaming' FROM pg_stat_replication WHERE application_name = 's'", "t")
-}
-
-// AwaitEqual waits until both give the same rows for each query.
-func (p Pair) AwaitEqual(queries ...string) {
-	p.Pub.Helper()
-	for _, sql := range queries {
-		p.Sub.Await(sql, p.Pub.Do(sql))
-	}
-}
-
 // Restartable is a node that a test stops and starts again, on the same directory and port.
 type Restartable struct {
 	*testing.T
@@ -246,18 +206,4 @@ func (r *Restartable) Restart() *Client {
 func (e *Client) Reload(name, value string) {
 	e.Helper()
 	e.Do("ALTER SYSTEM SET "+name+" = '"+value+"'", "SELECT pg_reload_conf()")
-}
-
-// WantLines wants the new lines of a severity to be some texts.
-func (l *LogBuffer) WantLines(t *testing.T, severity string, want ...string) {
-	t.Helper()
-	var got []string
-	for _, line := range l.Take() {
-		if text, is := strings.CutPrefix(line, severity+":  "); is {
-			got = append(got, text)
-		}
-	}
-	if !slices.Equal(got, want) {
-		t.Errorf("the log has %q as %s, want %q", got, severity, want)
-	}
 }

@@ -193,45 +193,6 @@ func WantSameOn(db *Client, sql string, peers ...*Peer) {
 	}
 }
 
-// AdminURL connects as datapunk status does.
-func (p *Peer) AdminURL() string {
-	return p.URL() + "&default_transaction_read_only=on&datapunk.max_staleness=-1&application_name=" +
-		strings.ReplaceAll(node.AdminApplication, " ", "%20")
-}
-
-// AwaitFenced waits until a member stops because its cluster was replaced.
-func (p *Peer) AwaitFenced() {
-	p.Helper()
-	select {
-	case err := <-p.Node.Failed():
-		WantErrorText(p.T, err, "is fenced")
-	case <-time.After(30 * time.Second):
-		p.Error("the node goes on")
-	}
-	p.Stop()
-}
-
-// WantLogin fails unless a connection with some parameters gets in, or else is refused for its password.
-func (p *Peer) WantLogin(parameters string, want bool) {
-	p.Helper()
-	c, err := nodetest.Dial(p.Context(), p.URL()+"&"+parameters)
-	if err == nil {
-		c.Close(p.Context())
-	}
-	if want && err != nil || !want && !strings.Contains(fmt.Sprint(err), "28P01") {
-		p.Errorf("%s: %v", parameters, err)
-	}
-}
-
-// WriteRules writes pg_hba.conf with one method for TCP, and returns its path.
-func (p *Peer) WriteRules(method string) string {
-	file := filepath.Join(p.Options.Data, "pg_hba.conf")
-	if err := os.WriteFile(file, []byte("host all all 127.0.0.1/32 "+method+"\n"), 0o600); err != nil {
-		p.Fatal(err)
-	}
-	return file
-}
-
 // Coordinator is a session that runs on the node and may write.
 func (p *Peer) Coordinator() *Client { return Dial(p.T, p.URL()+"&datapunk.coordinator=local") }
 

@@ -217,36 +217,3 @@ func (b *Block) failure(out []string, err error) []string {
 	}
 	return out
 }
-
-// Rewrite prints blocks back with new expectations.
-func Rewrite(path string, blocks []Block, got [][]string) error {
-	text, err := os.ReadFile(path)
-	if err != nil {
-		return err
-	}
-	lines := strings.Split(string(text), "\n")
-	var b strings.Builder
-	next := 0
-	for i := range blocks {
-		for ; next < blocks[i].Line-1; next++ {
-			if strings.HasPrefix(lines[next], "#") {
-				b.WriteString(lines[next] + "\n")
-				if next+1 < len(lines) && lines[next+1] == "" {
-					b.WriteString("\n")
-				}
-			}
-		}
-		if blocks[i].Session != "" {
-			b.WriteString(blocks[i].Session + ": ")
-		}
-		b.WriteString(blocks[i].Head + "\n" + blocks[i].SQL + "\n----\n")
-		for _, l := range got[i] {
-			b.WriteString(l + "\n")
-		}
-		b.WriteString("\n")
-		for next < len(lines) && lines[next] != "" {
-			next++
-		}
-	}
-	return os.WriteFile(path, []byte(b.String()), 0o644)
-}

@@ -93,7 +93,7 @@ func testEmptiedMemberIsFenced(t *testing.T) {
 	if servertest.WantErrorText(t, err, "is fenced"); a.Status("/primary") == http.StatusOK {
 		t.Error("it poses as the primary")
 	}
-	admin := servertest.Dial(t, a.AdminURL())
+	admin := servertest.Dial(t, adminURL(a))
 	admin.Await("SELECT state FROM datapunk.health WHERE name = 'identity'", "failing")
 	admin.Do("CALL datapunk.activate()")
 	b.Start()
@@ -210,7 +210,7 @@ func TestLosingTheMajority(t *testing.T) {
 	a.AwaitLog("no longer the leader", 1)
 	for user, told := range map[string]bool{"postgres": true, "plain": false} {
 		var refusal *pgconn.PgError
-		conn, err := nodetest.Dial(t.Context(), a.AdminURL()+"&user="+user)
+		conn, err := nodetest.Dial(t.Context(), adminURL(a)+"&user="+user)
 		if err == nil {
 			conn.Close(t.Context())
 			t.Skip("the leader had given up before the commit, so its store is open")
@@ -276,4 +276,22 @@ func testFollowerSessions(t *testing.T) {
 	if timeout := net.Error(nil); !errors.As(err, &timeout) || !timeout.Timeout() {
 		t.Errorf("a new session without a leader: %v", err)
 	}
+}
+
+// adminURL connects as datapunk status does.
+func adminURL(p *servertest.Peer) string {
+	return p.URL() + "&default_transaction_read_only=on&datapunk.max_staleness=-1&application_name=" +
+		strings.ReplaceAll(node.AdminApplication, " ", "%20")
+}
+
+// awaitFenced waits until a member stops because its cluster was replaced.
+func awaitFenced(p *servertest.Peer) {
+	p.Helper()
+	select {
+	case err := <-p.Node.Failed():
+		servertest.WantErrorText(p.T, err, "is fenced")
+	case <-time.After(30 * time.Second):
+		p.Error("the node goes on")
+	}
+	p.Stop()
 }

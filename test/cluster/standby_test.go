@@ -92,7 +92,7 @@ func TestSharesAreNoLogins(t *testing.T) {
 	admin, db := a.Writer(), servertest.Dial(t, strings.Replace(a.URL(), "/postgres?", "/shop?", 1))
 	admin.Await("SELECT count(*) FROM datapunk.nodes WHERE version IS NOT NULL", "3")
 	db.Do(sharedValues, "SET extra_float_digits = -12; SET bytea_output = escape")
-	db.WantDistributed("SELECT textin(float8out(f)), textin(byteaout(b)), count(*) FROM t GROUP BY 1, 2", `0.143|\000\377|3000`)
+	wantDistributed(db, "SELECT textin(float8out(f)), textin(byteaout(b)), count(*) FROM t GROUP BY 1, 2", `0.143|\000\377|3000`)
 
 	var long sync.WaitGroup
 	long.Go(func() { db.Refuses("SELECT count(*) FROM t x, t y, t z WHERE x.f + y.f + z.f > 0", "user request") })
@@ -107,7 +107,7 @@ func TestSharesAreNoLogins(t *testing.T) {
 
 	for _, sql := range []string{"ALTER DATABASE shop SET role = clerk", "ALTER DATABASE shop ALLOW_CONNECTIONS false", "ALTER ROLE postgres NOLOGIN"} {
 		admin.Do(sql)
-		db.WantDistributed("SELECT count(*) FROM t", "3000")
+		wantDistributed(db, "SELECT count(*) FROM t", "3000")
 	}
 }
 
@@ -130,7 +130,7 @@ func testSharesAfterRename(t *testing.T) {
 	a.Writer().Do("ALTER DATABASE shop RENAME TO old", "CREATE DATABASE shop TEMPLATE old")
 	shop(a.URL()).Do("DELETE FROM t")
 	b.Lead().Await("SELECT count(*) FROM datapunk.nodes WHERE version IS NOT NULL AND state = 'ready'", "3")
-	read.WantDistributed("SELECT count(*) FROM t", "3000")
+	wantDistributed(read, "SELECT count(*) FROM t", "3000")
 }
 
 // pg_stat_ssl tells of the client's own connection, and not of the link that carries its session.
@@ -149,5 +149,17 @@ func testTLSShown(t *testing.T) {
 				t.Errorf("with sslmode=%s at %s: %s, want %s", mode, p.Options.Listen, got, want)
 			}
 		}
+	}
+}
+
+// wantDistributed fails the test unless a query runs on several nodes and returns the given rows.
+func wantDistributed(e *servertest.Client, sql, want string) {
+	e.Helper()
+	e.Do("SET datapunk.distribute = always")
+	if plan := e.Do("EXPLAIN " + sql); !strings.Contains(plan, "datapunk.shares") {
+		e.Errorf("%s is not shared: %s", sql, plan)
+	}
+	if got, err := e.Try(sql); got != want || err != nil {
+		e.Errorf("%s: %s, %v, want %s", sql, got, err, want)
 	}
 }

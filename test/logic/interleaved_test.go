@@ -74,7 +74,7 @@ func playInterleaved(t *testing.T, url, name, file string) {
 		}
 	}
 	if *servertest.RewriteFiles {
-		if err := servertest.Rewrite(file, blocks, got); err != nil {
+		if err := rewriteFile(file, blocks, got); err != nil {
 			t.Fatal(err)
 		}
 	}

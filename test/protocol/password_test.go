@@ -32,24 +32,24 @@ func TestPasswordStaysRequired(t *testing.T) {
 	a.Options.Password = ""
 	b := a.Start().AddMember()
 	for _, p := range []*servertest.Peer{a, b} {
-		p.WantLogin("password=lost", false)
-		p.WantLogin("password=second", true)
+		wantLogin(p, "password=lost", false)
+		wantLogin(p, "password=second", true)
 	}
 	a.Writer().Do("ALTER ROLE postgres PASSWORD NULL")
-	a.WantLogin("password=second", false)
-	b.WriteRules("trust")
+	wantLogin(a, "password=second", false)
+	writeRules(b, "trust")
 	if err := b.Node.Reload(); err != nil {
 		t.Fatal(err)
 	}
-	b.WantLogin("password=lost", true)
+	wantLogin(b, "password=lost", true)
 }
 
 func TestPasswordIsChecked(t *testing.T) {
 	p := servertest.NewPeer(t, nil).Start()
 	p.Writer().Do("CREATE USER bare", "ALTER ROLE postgres PASSWORD 'right'")
-	p.WantLogin("password=wrong", false)
-	p.WantLogin("password=right", true)
-	p.WantLogin("user=bare", true)
+	wantLogin(p, "password=wrong", false)
+	wantLogin(p, "password=right", true)
+	wantLogin(p, "user=bare", true)
 }
 
 // Rules that ask for the superuser's password end all trust, for good.
@@ -58,7 +58,7 @@ func TestPasswordOutlivesRules(t *testing.T) {
 	p := servertest.NewPeer(t, nil).Start()
 	p.Writer().Do("CREATE USER bare", "ALTER ROLE postgres PASSWORD 'right'")
 	p.Stop()
-	file := p.WriteRules("scram-sha-256")
+	file := writeRules(p, "scram-sha-256")
 	p.Start().Stop()
 	os.Remove(file)
 	p.Start().WantLogin("user=bare&password=any", false)
@@ -89,15 +89,15 @@ func TestMD5Authentication(t *testing.T) {
 	p.Writer().Do("CREATE USER c PASSWORD '"+hash+"'; CREATE USER modern PASSWORD 'ab'", "SET password_encryption = md5",
 		"CREATE USER hashed PASSWORD 'ab'; CREATE USER expired PASSWORD 'ab' VALID UNTIL '2001-01-01'")
 	for _, method := range []string{"md5", "password", "scram-sha-256"} {
-		p.WriteRules(method)
+		writeRules(p, method)
 		if err := p.Node.Reload(); err != nil {
 			t.Fatal(err)
 		}
-		p.WantLogin("user=c&password=ab", method != "scram-sha-256")
-		p.WantLogin("user=hashed&password=ab", method != "scram-sha-256")
-		p.WantLogin("user=modern&password=ab&require_auth=scram-sha-256", true)
+		wantLogin(p, "user=c&password=ab", method != "scram-sha-256")
+		wantLogin(p, "user=hashed&password=ab", method != "scram-sha-256")
+		wantLogin(p, "user=modern&password=ab&require_auth=scram-sha-256", true)
 		for _, wrong := range []string{"user=c&password=" + hash, "user=c&password=a", "user=expired&password=ab", "user=nobody&password=ab"} {
-			p.WantLogin(wrong, false)
+			wantLogin(p, wrong, false)
 		}
 	}
 }
@@ -126,7 +126,28 @@ func TestCertificateAlgorithms(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p.WantLogin("sslmode=require&password=right&channel_binding="+binding, true)
-		p.WantLogin("sslmode=require&password=wrong&channel_binding="+binding, false)
+		wantLogin(p, "sslmode=require&password=right&channel_binding="+binding, true)
+		wantLogin(p, "sslmode=require&password=wrong&channel_binding="+binding, false)
 	}
+}
+
+// wantLogin fails unless a connection with some parameters gets in, or else is refused for its password.
+func wantLogin(p *servertest.Peer, parameters string, want bool) {
+	p.Helper()
+	c, err := nodetest.Dial(p.Context(), p.URL()+"&"+parameters)
+	if err == nil {
+		c.Close(p.Context())
+	}
+	if want && err != nil || !want && !strings.Contains(fmt.Sprint(err), "28P01") {
+		p.Errorf("%s: %v", parameters, err)
+	}
+}
+
+// writeRules writes pg_hba.conf with one method for TCP, and returns its path.
+func writeRules(p *servertest.Peer, method string) string {
+	file := filepath.Join(p.Options.Data, "pg_hba.conf")
+	if err := os.WriteFile(file, []byte("host all all 127.0.0.1/32 "+method+"\n"), 0o600); err != nil {
+		p.Fatal(err)
+	}
+	return file
 }

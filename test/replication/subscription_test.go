@@ -22,16 +22,16 @@ var subscriptionCases = map[string]func(servertest.Pair){
 		p.Pub.Do(fill, `INSERT INTO "Odd Schema"."T's" VALUES ('A', ''), ('b', NULL)`, "CREATE PUBLICATION p FOR ALL TABLES")
 		p.Subscribe("p", "")
 		all := []string{"SELECT md5(t::text) FROM t ORDER BY id", `SELECT *, "select" IS NULL FROM "Odd Schema"."T's" ORDER BY 1`}
-		p.AwaitEqual(all...)
+		awaitEqual(p, all...)
 		for _, mode := range []string{"false", "true"} {
 			p.Sub.Do("ALTER SUBSCRIPTION s SET (binary = " + mode + ")")
 			p.Pub.Do(fill, "UPDATE t SET m = 'sad' WHERE id % 3 = 0", "UPDATE t SET id = DEFAULT WHERE id % 7 = 0", "DELETE FROM t WHERE id % 5 = 0",
 				`UPDATE "Odd Schema"."T's" SET "the key" = "the key" || 'é'`, `INSERT INTO "Odd Schema"."T's" VALUES ('`+mode+`', '')`)
-			p.AwaitEqual(all...)
+			awaitEqual(p, all...)
 		}
 		p.Pub.Do("BEGIN; TRUNCATE t; INSERT INTO t DEFAULT VALUES; COMMIT")
-		p.AwaitEqual(all...)
-		p.AwaitCaughtUp()
+		awaitEqual(p, all...)
+		awaitCaughtUp(p)
 		p.Sub.Await("SELECT count(pid) FROM pg_stat_subscription WHERE subname = 's' AND received_lsn IS NOT NULL", "1")
 		p.Sub.Do("DROP SUBSCRIPTION s")
 		p.Pub.Await("SELECT count(*) FROM pg_replication_slots WHERE database = current_database()", "0")
@@ -59,7 +59,7 @@ var subscriptionCases = map[string]func(servertest.Pair){
 			CREATE PUBLICATION p FOR ALL TABLES`)
 		p.Subscribe("p", "")
 		p.Pub.Do("UPDATE t SET id = 4 - id", "UPDATE x SET r = int4range(3 - id, 4 - id)")
-		p.AwaitEqual("TABLE t ORDER BY 1", "TABLE x ORDER BY 1")
+		awaitEqual(p, "TABLE t ORDER BY 1", "TABLE x ORDER BY 1")
 	},
 	"truncated after a swap": func(p servertest.Pair) {
 		p.Both(`CREATE TABLE t (id int PRIMARY KEY, v int UNIQUE DEFERRABLE);
@@ -69,39 +69,39 @@ var subscriptionCases = map[string]func(servertest.Pair){
 		p.Pub.Do("INSERT INTO t VALUES (1, 1), (2, 2); INSERT INTO u TABLE t; CREATE PUBLICATION p FOR ALL TABLES")
 		p.Subscribe("p", "")
 		p.Pub.Do("UPDATE u SET v = 0; UPDATE t SET v = 3 - v; TRUNCATE t; INSERT INTO t VALUES (3, 1); UPDATE u SET v = -id")
-		p.AwaitEqual("TABLE t ORDER BY 1", "TABLE u ORDER BY 1")
+		awaitEqual(p, "TABLE t ORDER BY 1", "TABLE u ORDER BY 1")
 	},
 	"rewritten during the copy of another": func(p servertest.Pair) {
 		p.Both("CREATE TABLE a (id int); CREATE TABLE b (id int PRIMARY KEY)")
 		p.Pub.Do("INSERT INTO b VALUES (1); CREATE PUBLICATION p FOR ALL TABLES")
-		p.WhileCopying("ALTER TABLE b ALTER id TYPE bigint")
-		p.AwaitEqual("TABLE b")
+		whileCopying(p, "ALTER TABLE b ALTER id TYPE bigint")
+		awaitEqual(p, "TABLE b")
 	},
 	"renamed during the copy of another": func(p servertest.Pair) {
 		p.Both("CREATE TABLE a (id int); CREATE TABLE b (id int)")
 		p.Pub.Do("CREATE TABLE next AS SELECT 1 AS id; CREATE PUBLICATION p FOR TABLE a, b")
-		p.WhileCopying("INSERT INTO next VALUES (2); DROP TABLE b; ALTER TABLE next RENAME TO b; ALTER PUBLICATION p ADD TABLE b")
-		p.AwaitEqual("TABLE b ORDER BY 1")
+		whileCopying(p, "INSERT INTO next VALUES (2); DROP TABLE b; ALTER TABLE next RENAME TO b; ALTER PUBLICATION p ADD TABLE b")
+		awaitEqual(p, "TABLE b ORDER BY 1")
 	},
 	"a column renamed during the copy of another": func(p servertest.Pair) {
 		p.Both("CREATE TABLE a (id int); CREATE TABLE b (v text)")
 		p.Sub.Do("ALTER TABLE b ADD old text")
 		p.Pub.Do("INSERT INTO b VALUES ('x'); CREATE PUBLICATION p FOR TABLE a, b")
-		p.WhileCopying("ALTER TABLE b RENAME v TO old; ALTER TABLE b ADD v text")
+		whileCopying(p, "ALTER TABLE b RENAME v TO old; ALTER TABLE b ADD v text")
 		p.Sub.Await("SELECT concat(v, old) FROM b", "x")
 	},
 	"attached during the copy of another": func(p servertest.Pair) {
 		p.Both("CREATE TABLE a (id int)")
 		p.Sub.Do("CREATE TABLE b (id int)")
 		p.Pub.Do("CREATE TABLE b (id int) PARTITION BY LIST (id); CREATE TABLE next AS SELECT 1 AS id; CREATE PUBLICATION p FOR TABLE a, b WITH (publish_via_partition_root)")
-		p.WhileCopying("INSERT INTO next VALUES (2); ALTER TABLE b ATTACH PARTITION next DEFAULT")
-		p.AwaitEqual("TABLE b ORDER BY 1")
+		whileCopying(p, "INSERT INTO next VALUES (2); ALTER TABLE b ATTACH PARTITION next DEFAULT")
+		awaitEqual(p, "TABLE b ORDER BY 1")
 	},
 	"unpublished during the copy of another": func(p servertest.Pair) {
 		p.Both("CREATE TABLE a (id int); CREATE TABLE b (v text)")
 		p.Pub.Do("INSERT INTO b VALUES ('x'); CREATE PUBLICATION p FOR TABLE a, b")
-		p.WhileCopying("ALTER PUBLICATION p DROP TABLE b")
-		p.AwaitEqual("TABLE b")
+		whileCopying(p, "ALTER PUBLICATION p DROP TABLE b")
+		awaitEqual(p, "TABLE b")
 	},
 	"no key is sent": func(p servertest.Pair) {
 		p.Both("CREATE TABLE t (k int NOT NULL) PARTITION BY LIST (k); CREATE TABLE rest PARTITION OF t (PRIMARY KEY (k)) DEFAULT")
@@ -129,7 +129,7 @@ var subscriptionCases = map[string]func(servertest.Pair){
 			CREATE TABLE t1 PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER 1)`)
 		p.Subscribe("p", "")
 		p.Pub.Do("INSERT INTO t SELECT g, 'n' FROM generate_series(2, 5) g", "UPDATE t SET k = k + 20 WHERE k < 3", "UPDATE t SET k = k + 3 WHERE k < 10", "DELETE FROM t WHERE k = 12")
-		p.AwaitEqual("SELECT k, v FROM t ORDER BY 1")
+		awaitEqual(p, "SELECT k, v FROM t ORDER BY 1")
 		p.Pub.Do("TRUNCATE t")
 		p.Sub.Await("SELECT count(*) FROM t", "0")
 	},
@@ -151,7 +151,7 @@ var subscriptionCases = map[string]func(servertest.Pair){
 		p.Pub.Do("CREATE PUBLICATION p FOR TABLE t")
 		p.Subscribe("p", "")
 		p.Pub.Do("INSERT INTO t VALUES (1)", "INSERT INTO t VALUES (2)") // the second comes without a Parse
-		p.AwaitEqual("TABLE t ORDER BY 1")
+		awaitEqual(p, "TABLE t ORDER BY 1")
 	},
 	"refresh": func(p servertest.Pair) {
 		p.Both("CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY)")
@@ -162,12 +162,12 @@ var subscriptionCases = map[string]func(servertest.Pair){
 		p.Pub.Do("INSERT INTO a VALUES (1); INSERT INTO b VALUES (1)") // it waits in the slot, and comes with the copy of b too
 		p.Sub.Do("ALTER SUBSCRIPTION s ENABLE", "ALTER SUBSCRIPTION s ADD PUBLICATION q")
 		p.Pub.Do("INSERT INTO b VALUES (2)")
-		p.AwaitEqual("TABLE a", "TABLE b ORDER BY 1")
+		awaitEqual(p, "TABLE a", "TABLE b ORDER BY 1")
 		p.AwaitCopied()
 		p.Sub.Refuses("BEGIN; ALTER SUBSCRIPTION s REFRESH PUBLICATION", "cannot run inside a transaction block")
 		p.Sub.Do("ROLLBACK", "ALTER SUBSCRIPTION s DROP PUBLICATION p")
 		p.Pub.Do("INSERT INTO a VALUES (3); INSERT INTO b VALUES (3)")
-		p.AwaitEqual("TABLE b ORDER BY 1")
+		awaitEqual(p, "TABLE b ORDER BY 1")
 		p.Sub.Await("SELECT srrelid::regclass, (SELECT count(*) FROM a) FROM pg_subscription_rel", "b|1")
 		p.Pub.Do("CREATE TABLE c (id int); ALTER PUBLICATION q ADD TABLE c")
 		p.Sub.Refuses("ALTER SUBSCRIPTION s REFRESH PUBLICATION", `relation "public.c" does not exist`)
@@ -183,7 +183,7 @@ var subscriptionCases = map[string]func(servertest.Pair){
 		p.Sub.Await(state, "f|0|1")
 		p.Sub.Do("ALTER ROLE follower BYPASSRLS", "ALTER SUBSCRIPTION s ENABLE")
 		p.Pub.Do("INSERT INTO t VALUES (2)")
-		p.AwaitEqual("TABLE t ORDER BY 1")
+		awaitEqual(p, "TABLE t ORDER BY 1")
 		p.Sub.Await("SELECT srsubstate FROM pg_subscription_rel", "r")
 		p.Sub.Do("ALTER ROLE follower NOBYPASSRLS")
 		p.Pub.Do("DELETE FROM t")
@@ -198,7 +198,7 @@ var subscriptionCases = map[string]func(servertest.Pair){
 		state := "SELECT subenabled, apply_error_count, sync_error_count FROM pg_subscription JOIN pg_stat_subscription_stats ON subid = oid"
 		p.Sub.Await(state, "f|0|1")
 		p.Sub.Do("TRUNCATE t", "ALTER SUBSCRIPTION s ENABLE")
-		p.AwaitEqual("TABLE t")
+		awaitEqual(p, "TABLE t")
 		p.AwaitCopied()
 		p.Sub.Do("INSERT INTO t VALUES (2)")
 		p.Pub.Do("SELECT pg_create_logical_replication_slot('watch', 'pgoutput', true)", "INSERT INTO t VALUES (3), (2)", "INSERT INTO t VALUES (4)")
@@ -272,7 +272,7 @@ func TestSubscriptionRestarts(t *testing.T) {
 			p.Pub = from.Restart()
 		}
 	}
-	p.AwaitCaughtUp()
+	awaitCaughtUp(p)
 	p.Sub.Await("SELECT count(*), count(DISTINCT n) FROM t", "4000|200")
 }
 
@@ -315,7 +315,7 @@ func TestShapesSubscribed(t *testing.T) {
 	p.Pub.Do("ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES ('(1,1),(0,0)'), ('(3,3),(2,2)'); CREATE PUBLICATION p FOR TABLE t")
 	p.Subscribe("p", "")
 	p.Pub.Do("DELETE FROM t WHERE b ~= '(3,3),(2,2)'")
-	p.AwaitEqual("TABLE t")
+	awaitEqual(p, "TABLE t")
 }
 
 // TestHostAddress: a subscription connects to hostaddr, whatever the name of the host is, and without one.
@@ -331,4 +331,32 @@ func TestHostAddress(t *testing.T) {
 		sub.Do(fmt.Sprintf("CREATE SUBSCRIPTION s%d CONNECTION '%s' PUBLICATION p WITH (enabled = false)", i, connection))
 	}
 	pub.Await("SELECT count(*) FROM pg_replication_slots", "3")
+}
+
+// whileCopying subscribes to p, and has the publisher run a text in the midst of the copy of table a.
+func whileCopying(p servertest.Pair, sql string) {
+	p.Sub.Helper()
+	p.Pub.Do("INSERT INTO a VALUES (1)")
+	p.Sub.Do(`CREATE FUNCTION wait() RETURNS int LANGUAGE sql AS 'SELECT 1 FROM pg_catalog.pg_advisory_xact_lock(1)'; ALTER TABLE a ADD waited int DEFAULT wait()`,
+		"SELECT pg_advisory_lock(1)", fmt.Sprintf("CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION p", p.Pub.URL))
+	p.Sub.Cleanup(func() { p.Sub.Do("DROP SUBSCRIPTION s") })
+	p.Sub.Await("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted", "1")
+	p.Pub.Do(sql)
+	p.Sub.Do("SELECT pg_advisory_unlock(1)")
+	p.AwaitCopied()
+}
+
+// awaitCaughtUp waits until the publisher knows that the subscriber has all of its commits.
+func awaitCaughtUp(p servertest.Pair) {
+	p.Pub.Helper()
+	at := p.Pub.Do("SELECT pg_current_wal_lsn()")
+	p.Pub.Await("SELECT replay_lsn >= '"+at+"' AND state = 'streaming' FROM pg_stat_replication WHERE application_name = 's'", "t")
+}
+
+// awaitEqual waits until both give the same rows for each query.
+func awaitEqual(p servertest.Pair, queries ...string) {
+	p.Pub.Helper()
+	for _, sql := range queries {
+		p.Sub.Await(sql, p.Pub.Do(sql))
+	}
 }

@@ -23,7 +23,7 @@ func TestDebugLogged(t *testing.T) {
 	for _, level := range []string{"info", "debug1", "debug"} {
 		db.Do("SET log_min_messages = "+level, "DO $$ BEGIN RAISE DEBUG 'at "+level+"'; END $$")
 	}
-	log.WantLines(t, "DEBUG", "at debug1", "at debug")
+	wantLines(t, log, "DEBUG", "at debug1", "at debug")
 }
 
 // TestWorkerKeepsSettings: a reload does not change the settings that a worker needs.
@@ -35,12 +35,12 @@ func TestWorkerKeepsSettings(t *testing.T) {
 		CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN NEW.v = NEW.v || ' fired'; RETURN NEW; END $$;
 		CREATE TRIGGER usual BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION f()`)
 	p.Subscribe("p", "")
-	p.AwaitCaughtUp()
+	awaitCaughtUp(p)
 	p.Sub.Reload("session_replication_role", "local")
 	p.Sub.Reload("client_encoding", "LATIN1")
 	p.Sub.Reload("search_path", "public")
 	p.Pub.Do("INSERT INTO t VALUES ('é')")
-	p.AwaitCaughtUp()
+	awaitCaughtUp(p)
 	if got, want := p.Sub.Do("TABLE t"), `é|""`; got != want {
 		t.Errorf("the row is %s, want %s", got, want)
 	}
@@ -57,11 +57,11 @@ func TestWorkerNotices(t *testing.T) {
 		CREATE TRIGGER loud BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION f(); ALTER TABLE t ENABLE REPLICA TRIGGER loud`)
 	p.Subscribe("p", "")
 	p.Pub.Do("INSERT INTO t VALUES (2)")
-	p.AwaitCaughtUp()
-	log.WantLines(t, "WARNING", "row 1", "row 2")
+	awaitCaughtUp(p)
+	wantLines(t, log, "WARNING", "row 1", "row 2")
 	p.Pub.Do("INSERT INTO t VALUES (3)")
-	p.AwaitCaughtUp()
-	log.WantLines(t, "NOTICE")
+	awaitCaughtUp(p)
+	wantLines(t, log, "NOTICE")
 }
 
 // TestMissingRowsLogged: at debug1 the log tells of changes that find no row, and where that would be.
@@ -75,14 +75,14 @@ func TestMissingRowsLogged(t *testing.T) {
 		CREATE TABLE high PARTITION OF parted FOR VALUES FROM (10) TO (20) PARTITION BY HASH (k); CREATE TABLE leaf PARTITION OF high FOR VALUES WITH (MODULUS 1, REMAINDER 0)`)
 	p.Subscribe("p", "WITH (copy_data = false)")
 	p.Pub.Do("UPDATE plain SET k = 2")
-	p.AwaitCaughtUp()
-	log.WantLines(t, "DEBUG")
+	awaitCaughtUp(p)
+	wantLines(t, log, "DEBUG")
 	p.Sub.Reload("log_min_messages", "debug1")
 	p.Pub.Do("INSERT INTO plain VALUES (5); UPDATE plain SET k = k + 1; DELETE FROM plain",
 		"UPDATE parted SET k = 11 WHERE k = 1; DELETE FROM parted WHERE k = 11; DELETE FROM parted")
-	p.AwaitCaughtUp()
+	awaitCaughtUp(p)
 	const updated, deleted = "logical replication did not find row to be updated in replication target relation", "logical replication did not find row to be deleted in replication target relation"
-	log.WantLines(t, "DEBUG", updated+` "plain"`, deleted+` "plain"`, updated+`'s partition "low"`, deleted+` "leaf"`, deleted+` "parted"`)
+	wantLines(t, log, "DEBUG", updated+` "plain"`, deleted+` "plain"`, updated+`'s partition "low"`, deleted+` "leaf"`, deleted+` "parted"`)
 }
 
 // TestEmptyTransactionLogged: a sender that runs takes a new log_min_messages, and tells of what it leaves out.
@@ -94,11 +94,11 @@ func TestEmptyTransactionLogged(t *testing.T) {
 	p.Pub.Do("CREATE PUBLICATION p FOR TABLE t")
 	p.Subscribe("p", "")
 	p.Pub.Do("INSERT INTO other VALUES (1)")
-	p.AwaitCaughtUp()
+	awaitCaughtUp(p)
 	p.Pub.Reload("log_min_messages", "debug1")
 	xid := p.Pub.Do("INSERT INTO t VALUES (1)", "INSERT INTO other VALUES (2) RETURNING pg_current_xact_id()")
-	p.AwaitCaughtUp()
-	log.WantLines(t, "DEBUG", "skipped replication of an empty transaction with XID: "+xid)
+	awaitCaughtUp(p)
+	wantLines(t, log, "DEBUG", "skipped replication of an empty transaction with XID: "+xid)
 }
 
 // TestSenderTimeoutReloaded: a new wal_sender_timeout holds for senders that run, but for those that have their own.
@@ -141,4 +141,18 @@ func TestCopyStates(t *testing.T) {
 	p.Sub.Await("SELECT srrelid::regclass FROM pg_subscription_rel WHERE srsubstate = 'd'", "a")
 	p.Sub.Do("ALTER SUBSCRIPTION s DISABLE", "DELETE FROM a", "ALTER SUBSCRIPTION s ENABLE")
 	p.Sub.Await(states, "r r")
+}
+
+// wantLines wants the new lines of a severity to be some texts.
+func wantLines(t *testing.T, l *servertest.LogBuffer, severity string, want ...string) {
+	t.Helper()
+	var got []string
+	for _, line := range l.Take() {
+		if text, is := strings.CutPrefix(line, severity+":  "); is {
+			got = append(got, text)
+		}
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the log has %q as %s, want %q", got, severity, want)
+	}
 }
