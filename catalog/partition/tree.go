@@ -59,3 +59,11 @@ func count(c catalog.Snapshot, table *desc.Relation, enough int) int {
 	}
 	return n
 }
+
+// Root returns the topmost table above a partition, and any other relation itself.
+func Root(c catalog.Snapshot, r *desc.Relation) *desc.Relation {
+	for r.Bound != nil && len(r.Parents) > 0 {
+		r = c.Relation(r.Parents[0])
+	}
+	return r
+}

@@ -1,6 +1,8 @@
 package system
 
 import (
+	"cmp"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
 	"datapunk/types"
@@ -57,7 +59,7 @@ func addAttribute(r *Rows, s *Source, relation types.OID, number int16, c *desc.
 	if c.HasMissing && len(c.Missing) > 0 {
 		missing = missingValue(t, c.Missing)
 	}
-	r.Add(relation, c.Name, oid, target, t.Len, number, c.Dims, -1, c.Mod, t.ByVal, t.Align, orElse(c.Storage, t.Storage), c.Compression,
+	r.Add(relation, c.Name, oid, target, t.Len, number, c.Dims, -1, c.Mod, t.ByVal, t.Align, cmp.Or(c.Storage, t.Storage), c.Compression,
 		c.NotNull || c.NotNullDef.NotValid && compat.TableNotNullConstraints.In(s.Level()), c.Default != "", missing != nil, c.Identity, generated, c.Dropped, !c.Foreign, c.Inherited, types.ShownCollation(c.Collation), aclOf(s, c.Grants), c.Options, c.ForWrapper, missing,
 		statisticsTarget(c.Statistics))
 }

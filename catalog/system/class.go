@@ -2,6 +2,7 @@ package system
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -89,7 +90,7 @@ func addClass(r *Rows, s *Source, c *desc.Relation) {
 	switch c.Kind {
 	case desc.Table, desc.MatView:
 		am, frozenXID, minMXID = cmp.Or(c.Method, heap), FrozenXID, 1
-		if replica = orElse(c.Replica, 'd'); c.OID < desc.FirstUser {
+		if replica = cmp.Or(c.Replica, 'd'); c.OID < desc.FirstUser {
 			replica = 'n'
 		}
 	case desc.Index:
@@ -118,7 +119,7 @@ func addClass(r *Rows, s *Source, c *desc.Relation) {
 		tablespace = desc.GlobalSpace
 	}
 	r.Add(c.OID, c.Name, c.Schema, c.RowType, c.OfType, c.Owner, am, FileNode(s, c), tablespace, pages, rows, allVisible(s, c), toastOf(s, c),
-		len(c.Indexes) > 0, shared, byte(orElse(c.Persistence, desc.Permanent)), kind, columns, len(c.Checks),
+		len(c.Indexes) > 0, shared, byte(cmp.Or(c.Persistence, desc.Permanent)), kind, columns, len(c.Checks),
 		c.View != nil || len(c.Rules) > 0 || c.Kind == desc.ViewKind, len(c.Triggers) > 0 || slices.ContainsFunc(c.ForeignKeys, isEnforced) || len(c.References) > 0 || rechecked(c), hasSubclass(s, c), c.Secured, c.Forced, c.View == nil || !c.View.Empty, replica, c.Bound != nil || c.Index != nil && c.Index.Parent != 0, 0,
 		frozenXID, minMXID, aclOf(s, c.Grants), PortableOptions(c.Options), bound, 0)
 }
@@ -257,7 +258,7 @@ func rewrites() Table {
 			r.Add(c.View.RuleOID, "_RETURN", c.OID, byte('1'), byte('O'), true, "<>", viewTree(c))
 		}
 		for _, x := range c.Rules {
-			r.Add(x.OID, x.Name, c.OID, x.Event, orElse(x.Enabled, 'O'), x.Instead, cmp.Or(x.Cond, "<>"), queryTree(c, x.Depends, nil))
+			r.Add(x.OID, x.Name, c.OID, x.Event, cmp.Or(x.Enabled, 'O'), x.Instead, cmp.Or(x.Cond, "<>"), queryTree(c, x.Depends, nil))
 		}
 	})
 }
@@ -284,12 +285,7 @@ func attrdefs() Table {
 
 // sorted returns the keys of a map in order.
 func sorted[K cmp.Ordered, V any](m map[K]V) []K {
-	keys := make([]K, 0, len(m))
-	for k := range m {
-		keys = append(keys, k)
-	}
-	slices.Sort(keys)
-	return keys
+	return slices.Sorted(maps.Keys(m))
 }
 
 // PortableOptions returns the storage parameters that PostgreSQL knows too, so that it can read dumps. It also keeps those of

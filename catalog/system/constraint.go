@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -77,7 +78,7 @@ func addConstraints(r *Rows, s *Source, c *desc.Relation) {
 		k := &c.ForeignKeys[i]
 		across, keys, own := foreignOperators(s, c, k)
 		r.Add(k.OID, k.Name, c.Schema, byte('f'), k.Deferrable, k.Deferred, !k.NotValid, c.OID, 0, k.Index, k.Parent, k.Target,
-			orElse(k.OnUpdate, 'a'), orElse(k.OnDelete, 'a'), orElse(k.Match, 's'), k.Parent == 0, inherited(k.Parent), k.Parent == 0 && c.Partition == nil, k.Columns, k.Keys,
+			cmp.Or(k.OnUpdate, 'a'), cmp.Or(k.OnDelete, 'a'), cmp.Or(k.Match, 's'), k.Parent == 0, inherited(k.Parent), k.Parent == 0 && c.Partition == nil, k.Columns, k.Keys,
 			across, keys, own, k.SetColumns, nil, nil, !k.NotEnforced, k.Period)
 	}
 }
@@ -191,15 +192,15 @@ func triggers() Table {
 		}
 		for _, oid := range c.Triggers {
 			t := s.Get(desc.ClassTrigger, oid).(*desc.TriggerDef)
-			r.Add(t.OID, c.OID, t.Parent, t.Name, t.Function, int(t.Type), orElse(t.Enabled, 'O'), false, t.From, 0, t.Constraint, t.Deferrable, t.Deferred,
+			r.Add(t.OID, c.OID, t.Parent, t.Name, t.Function, int(t.Type), cmp.Or(t.Enabled, 'O'), false, t.From, 0, t.Constraint, t.Deferrable, t.Deferred,
 				len(t.Args), append([]int16{}, t.Columns...), triggerArgs(t), Marked(WhenOf, c.OID, t.When), orNull(t.OldTable), orNull(t.NewTable))
 		}
 		for _, from := range c.References {
 			if t := s.Relation(from); t != nil {
 				for i := range t.ForeignKeys {
 					if k := &t.ForeignKeys[i]; k.Target == c.OID {
-						add(k, desc.TargetDeleted, c.OID, t.OID, onDelete[orElse(k.OnDelete, 'a')], onDeleteB, orElse(k.OnDelete, 'a') == 'a')
-						add(k, desc.TargetUpdated, c.OID, t.OID, onUpdate[orElse(k.OnUpdate, 'a')], onUpdateB, orElse(k.OnUpdate, 'a') == 'a')
+						add(k, desc.TargetDeleted, c.OID, t.OID, onDelete[cmp.Or(k.OnDelete, 'a')], onDeleteB, cmp.Or(k.OnDelete, 'a') == 'a')
+						add(k, desc.TargetUpdated, c.OID, t.OID, onUpdate[cmp.Or(k.OnUpdate, 'a')], onUpdateB, cmp.Or(k.OnUpdate, 'a') == 'a')
 					}
 				}
 			}

@@ -1,13 +1,17 @@
 package system
 
-import "datapunk/catalog/desc"
+import (
+	"cmp"
+
+	"datapunk/catalog/desc"
+)
 
 // eventTriggers is pg_event_trigger.
 func eventTriggers() Table {
 	return Table{Name: "pg_event_trigger", Fill: func(r *Rows, s *Source) {
 		for o := range s.All(desc.ClassEventTrigger) {
 			e := o.(*desc.EventTrigger)
-			r.Add(e.OID, e.Name, e.Event, e.Owner, e.Function, orElse(e.Enabled, 'O'), e.Tags)
+			r.Add(e.OID, e.Name, e.Event, e.Owner, e.Function, cmp.Or(e.Enabled, 'O'), e.Tags)
 		}
 	}}
 }

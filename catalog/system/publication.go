@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"slices"
 
 	"datapunk/catalog"
@@ -206,7 +207,7 @@ func subscriptions() Table {
 			if x.Slot != nil {
 				slot = *x.Slot
 			}
-			r.Add(x.OID, s.Database(), x.Skip, x.Name, x.Owner, x.Enabled, x.Binary, x.Stream, twoPhase, x.DisableOnError, x.Connection, slot, orElse(x.Commit, "off"), x.Publications,
+			r.Add(x.OID, s.Database(), x.Skip, x.Name, x.Owner, x.Enabled, x.Binary, x.Stream, twoPhase, x.DisableOnError, x.Connection, slot, cmp.Or(x.Commit, "off"), x.Publications,
 				stream, x.PasswordRequired, !x.AsTableOwner, x.Failover, origin)
 		}
 	}}

@@ -201,14 +201,5 @@ func orNull[T comparable](x T) any {
 	return x
 }
 
-// orElse is a value, or another for the zero value.
-func orElse[T comparable](x, other T) T {
-	var zero T
-	if x == zero {
-		return other
-	}
-	return x
-}
-
 // Type returns the type of the column with 0-based index i.
 func (r *Rows) Type(i int) *types.Type { return r.types[i] }

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -119,7 +120,7 @@ func extendedStatistics() Table {
 					continue
 				}
 				if exprs[c.Of] == nil {
-					exprs[c.Of], data[c.Of] = s.statisticRows(), orElse(data[c.Of], &desc.ExtendedStatistics{})
+					exprs[c.Of], data[c.Of] = s.statisticRows(), cmp.Or(data[c.Of], &desc.ExtendedStatistics{})
 				}
 				addStatistic(exprs[c.Of], 0, &c.ColumnStatistics, 0)
 			}

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -38,7 +39,7 @@ func toastOf(s catalog.Snapshot, table *desc.Relation) types.OID {
 func addToast(r *Rows, s *Source, table *desc.Relation) {
 	if options := toastOptions(s, table); options != nil {
 		r.Add(table.OID^toastMark, toastName(table.OID), types.PgToast, 0, 0, table.Owner, heap, 0, table.Space, 0, float32(-1), 0, 0,
-			false, false, byte(orElse(table.Persistence, desc.Permanent)), byte('t'), 0, 0,
+			false, false, byte(cmp.Or(table.Persistence, desc.Permanent)), byte('t'), 0, 0,
 			false, false, false, false, false, true, byte('n'), false, 0, FrozenXID, 1, nil, options, nil, 0)
 	}
 }

@@ -1,6 +1,8 @@
 package system
 
 import (
+	"cmp"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
 	"datapunk/types"
@@ -79,10 +81,10 @@ func addType(r *Rows, s *Source, t *types.Type) {
 	case t.Kind == types.Domain && t.Root().Kind == types.Composite:
 		out, send = recordOut, recordSend
 	case t.Kind == types.Domain && t.Root().IsArray():
-		out, send, analyze = orElse(out, arrayOut), orElse(send, arraySend), arrayAnalyze
+		out, send, analyze = cmp.Or(out, arrayOut), cmp.Or(send, arraySend), arrayAnalyze
 	case t.IsArray():
-		in, out, recv, send, analyze = orElse(in, arrayIn), orElse(out, arrayOut), orElse(recv, arrayRecv), orElse(send, arraySend), arrayAnalyze
-		subscript = orElse(subscript, arraySubscript)
+		in, out, recv, send, analyze = cmp.Or(in, arrayIn), cmp.Or(out, arrayOut), cmp.Or(recv, arrayRecv), cmp.Or(send, arraySend), arrayAnalyze
+		subscript = cmp.Or(subscript, arraySubscript)
 	case t.Kind == types.Range:
 		analyze = rangeAnalyze
 	case t.Kind == types.Multirange:
@@ -112,7 +114,7 @@ func addType(r *Rows, s *Source, t *types.Type) {
 			text = *d.Base.Default
 		}
 	}
-	relation, owner := t.Rel, orElse(t.Owner, desc.Superuser)
+	relation, owner := t.Rel, cmp.Or(t.Owner, desc.Superuser)
 	r.Add(t.OID, t.Name, t.Schema, owner, t.Len, t.ByVal, byte(t.Kind), t.Category, t.Preferred, !t.Shell, t.Delim, relation, subscript,
 		elem, t.Array, in, out, recv, send, t.ModIn, t.ModOut, analyze, t.Align, t.Storage, t.NotNull, base, mod, dims, types.ShownCollation(t.Collation), stored, text, ObjectACL(s, desc.ClassType, t.OID))
 }

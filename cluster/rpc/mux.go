@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"datapunk/internal/background"
 	"datapunk/internal/clock"
 )
 
@@ -242,10 +243,7 @@ func (l *lane) remove() {
 }
 
 func (m *mux) flush() {
-	select {
-	case m.wake <- struct{}{}:
-	default:
-	}
+	background.Wake(m.wake)
 }
 
 func (l *lane) serve(ctx context.Context, method string) {

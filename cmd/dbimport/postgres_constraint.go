@@ -1,5 +1,7 @@
 package dbimport
 
+import "datapunk/internal/textutil"
+
 // unvalidatedConstraints returns the statements that drop and add the NOT VALID constraints of domains, and those that the tables
 // in the JSON array $1 have or inherit. Foreign keys are left out, since the cutover does not check them.
 const unvalidatedConstraints = `SELECT format('ALTER %s DROP CONSTRAINT %I', owner, conname),
@@ -16,7 +18,7 @@ func (p *postgresImport) withoutUnvalidatedConstraints(tables []string, step fun
 	if len(tables) == 0 {
 		return step()
 	}
-	rows, err := p.target.query(unvalidatedConstraints, jsonArray(tables))
+	rows, err := p.target.query(unvalidatedConstraints, textutil.JSON(tables))
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,8 @@ package dbimport
 import (
 	"maps"
 	"slices"
+
+	"datapunk/internal/textutil"
 )
 
 // A source that is Datapunk offers the buckets and the jobs of its extension timescaledb through two tables. The target diverts their
@@ -23,7 +25,7 @@ func isDiverted(table string) bool { return table == dumpedBuckets || table == d
 
 // excludedNames returns a subquery for the relations that the filter leaves out.
 func (p *postgresImport) excludedNames() string {
-	return "(SELECT json_array_elements_text(" + literal(jsonArray(slices.AppendSeq([]string{}, maps.Keys(p.excluded)))) + "))"
+	return "(SELECT json_array_elements_text(" + literal(textutil.JSON(slices.AppendSeq([]string{}, maps.Keys(p.excluded)))) + "))"
 }
 
 // storedAggregates returns the selected aggregates whose buckets are in dumpedBuckets.

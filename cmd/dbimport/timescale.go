@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 // timescale describes what the extension TimescaleDB keeps in a source. The import leaves out its internal relations, and builds
@@ -278,7 +279,7 @@ func (p *postgresImport) lockChunks() error {
 	// pg_class is read in the snapshot, and the function sees the present.
 	changed, err := p.source.value(`SELECT 1 FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 		JOIN json_array_elements_text($1) name ON name = format('%I.%I', nspname, relname)
-		WHERE relfilenode IS DISTINCT FROM pg_relation_filenode(c.oid) LIMIT 1`, jsonArray(names))
+		WHERE relfilenode IS DISTINCT FROM pg_relation_filenode(c.oid) LIMIT 1`, textutil.JSON(names))
 	if changed != "" {
 		return errChunksChanged
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"datapunk/internal/textutil"
 )
 
 // copyHypertable gives the target chunks with the source's bounds, fills and compresses them, and verifies the result.
@@ -53,7 +55,7 @@ func (p *postgresImport) createChunks(h *hypertable) (layouts map[string][]strin
 func (p *postgresImport) compressChunks(h *hypertable, layouts map[string][]string) error {
 	for _, layout := range slices.Sorted(maps.Keys(layouts)) {
 		compress := fmt.Sprintf("SELECT count(%s.compress_chunk(relid)) FROM json_array_elements_text(%s) name, pg_partition_tree(name::regclass) WHERE isleaf",
-			p.timescale.schema, literal(jsonArray(layouts[layout])))
+			p.timescale.schema, literal(textutil.JSON(layouts[layout])))
 		if err := p.optional("compression of "+h.name, setLayout(h.name, layout)+"; "+compress+"; "+setLayout(h.name, cmp.Or(h.layout, layout))); err != nil {
 			return err
 		}

@@ -2,7 +2,6 @@ package dbimport
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"regexp"
@@ -27,11 +26,6 @@ var (
 )
 
 func literal(text string) string { return format.QuoteLiteral(text) }
-
-func jsonArray(texts []string) string {
-	array, _ := json.Marshal(texts)
-	return string(array)
-}
 
 // exclusions returns the patterns of the relations that pg_dump leaves out.
 func (p *postgresImport) exclusions() []string {

@@ -2,13 +2,14 @@ package mcp
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"datapunk/internal/textutil"
 )
 
 // result is the output of every tool.
@@ -153,7 +154,7 @@ func cut[T string | []byte](value T, limit int) string {
 // cutToFit cuts a text so that it has at most limit bytes as JSON.
 func cutToFit(text string, limit int) string {
 	keep := len(text)
-	for len(marshal(cut(text, keep))) > limit && keep > 0 {
+	for len(textutil.JSON(cut(text, keep))) > limit && keep > 0 {
 		keep = min(keep*9/10, limit)
 	}
 	return cut(text, keep)
@@ -162,11 +163,6 @@ func cutToFit(text string, limit int) string {
 // replySize returns what a value adds to a reply, which has it as structured content, and again as JSON within a string. The
 // quotes of that string stand for the two commas.
 func replySize(value any) int {
-	text := marshal(value)
-	return len(text) + len(marshal(text))
-}
-
-func marshal(value any) string {
-	text, _ := json.Marshal(value) // strings cannot fail
-	return string(text)
+	text := textutil.JSON(value)
+	return len(text) + len(textutil.JSON(text))
 }

@@ -423,18 +423,11 @@ func run(list []*eval.Eval, b *vector.Batch, sel []int32) ([]*vector.Vector, err
 	for i, e := range list {
 		v, err := e.Run(b, sel)
 		if err != nil {
-			return nil, unwrapRowError(err)
+			return nil, vector.WithoutRow(err)
 		}
 		out[i] = v
 	}
 	return out, nil
-}
-
-func unwrapRowError(err error) error {
-	if re, ok := err.(*vector.RowError); ok {
-		return re.Err
-	}
-	return err
 }
 
 // addToCall passes the selected rows to one aggregate call of s, or to the call's buffer if it has one, as for DISTINCT
@@ -443,7 +436,7 @@ func (a *Aggregate) addToCall(s *groupingSet, call int, b *vector.Batch, sel, gr
 	c, g := a.calls[call], s.aggs[call]
 	if c.filter != nil {
 		if sel, groups, err = c.filtered(b, sel, groups); err != nil {
-			return unwrapRowError(err)
+			return vector.WithoutRow(err)
 		}
 	}
 	if len(sel) == 0 {
@@ -453,7 +446,7 @@ func (a *Aggregate) addToCall(s *groupingSet, call int, b *vector.Batch, sel, gr
 		prefetch(g, groups)
 	}
 	if s.buffers[call] == nil && c.branches.apply(g, sel) {
-		return unwrapRowError(c.branches.add(b, sel, groups, g))
+		return vector.WithoutRow(c.branches.add(b, sel, groups, g))
 	}
 	for evaluated := 0; ; {
 		if evaluated == 0 {
@@ -492,7 +485,7 @@ func (c *call) evaluate(b *vector.Batch, sel []int32, held inputBuffer) (n int, 
 	}
 	for i, e := range c.args {
 		if c.vals[i], err = e.Run(b, sel[:n]); err != nil {
-			return 0, unwrapRowError(err)
+			return 0, vector.WithoutRow(err)
 		}
 	}
 	return n, nil
@@ -597,7 +590,7 @@ func (a *Aggregate) emitGroups(s *groupingSet, from, n int) (*vector.Batch, erro
 			return nil, err
 		}
 		if err := g.Result(first, n, a.column(at, n)); err != nil {
-			return nil, unwrapRowError(err)
+			return nil, vector.WithoutRow(err)
 		}
 		at++
 	}

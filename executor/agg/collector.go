@@ -89,7 +89,7 @@ func (a *Aggregate) complete(s *groupingSet, call, from, n int) (function.Aggreg
 	g.Grow(n)
 	for i := range n {
 		if err := g.Merge(s.aggs[call], from+i, i); err != nil {
-			return nil, unwrapRowError(err)
+			return nil, vector.WithoutRow(err)
 		}
 	}
 	return g, s.deferred(call).feed(c, g, int32(from), int32(from+n), func() error {

@@ -131,7 +131,7 @@ func (d *distinctSet) finish(c *call, g function.Aggregator, fed func() error) e
 		defer feeding.Unlock()
 		if len(r.sel) > 0 {
 			if err := g.Add(r.groups, r.args, r.sel); err != nil {
-				return unwrapRowError(err)
+				return vector.WithoutRow(err)
 			}
 		}
 		return fed()

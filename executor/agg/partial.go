@@ -220,7 +220,7 @@ func (a *Aggregate) mergeRows(into, of *groupingSet, rows []int32) (groups []int
 		}
 		for k, row := range rows {
 			if err := g.Merge(of.aggs[i], int(row), int(groups[k])); err != nil {
-				return nil, unwrapRowError(err)
+				return nil, vector.WithoutRow(err)
 			}
 		}
 	}

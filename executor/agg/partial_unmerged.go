@@ -84,7 +84,7 @@ func (a *Aggregate) mergeDuplicates(shares []*partialAggregate, parts int) error
 					continue
 				}
 				if err := to.sets[0].aggs[call].Merge(from.sets[0].aggs[call], int(d.later.group), int(d.earlier.group)); err != nil {
-					return unwrapRowError(err)
+					return vector.WithoutRow(err)
 				}
 			}
 		}

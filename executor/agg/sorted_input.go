@@ -91,7 +91,7 @@ func (k *sortedInput) add(c *call, b *vector.Batch, groups, sel []int32) error {
 		if arg := c.orderArgs[i]; arg >= 0 {
 			orders[i] = c.vals[arg]
 		} else if orders[i], err = e.Run(b, sel); err != nil {
-			return unwrapRowError(err)
+			return vector.WithoutRow(err)
 		}
 	}
 	return k.take(c, b, argRows{groups: groups, sel: sel, args: c.vals, n: b.N}, orders)
@@ -231,7 +231,7 @@ func (k *sortedInput) feed(c *call, g function.Aggregator, first, end int32, fed
 		args = append(args[:direct], b.Cols[1:1+k.args]...)
 		if len(sel) > 0 {
 			if err := g.Add(groups, args, sel); err != nil {
-				return unwrapRowError(err)
+				return vector.WithoutRow(err)
 			}
 		}
 		if err := fed(); err != nil || len(k.pending) > 0 {

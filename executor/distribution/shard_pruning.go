@@ -90,7 +90,7 @@ func (p *Pruner) buckets(cond expr.Expr) *placement.BucketSet {
 		if e.All || !p.compares(e.Call, 0) {
 			return nil
 		}
-		element, unchanged := stripRelabel(e.Call.Args[1]).(*expr.CaseValue)
+		element, unchanged := expr.StripRelabel(e.Call.Args[1]).(*expr.CaseValue)
 		if v := p.Value(e.Array); v != nil && !v.Null(0) && unchanged && HashType(element.T) == HashType(e.Call.Args[1].Type()) {
 			if a, err := array.Decode(v.Bytes(0), e.Array.Type().Root().Elem); err == nil {
 				return bucketsOf(element.T, a.Elems, a.N)
@@ -106,15 +106,8 @@ func (p *Pruner) compares(call *expr.Call, side int) bool {
 	if !call.Func.Equality || call.Func.OID >= desc.FirstUser || len(call.Args) != 2 || collate.Loose(uint32(call.InputCollation())) {
 		return false
 	}
-	column, ok := stripRelabel(call.Args[side]).(*expr.Column)
+	column, ok := expr.StripRelabel(call.Args[side]).(*expr.Column)
 	return ok && p.Distributes(column.ID) && HashType(column.T) == HashType(call.Args[0].Type()) && HashType(column.T) == HashType(call.Args[1].Type())
-}
-
-func stripRelabel(e expr.Expr) expr.Expr {
-	if cast, ok := e.(*expr.Cast); ok && cast.Method == expr.Relabel {
-		return stripRelabel(cast.Arg)
-	}
-	return e
 }
 
 func bucketsOf(t *types.Type, v *vector.Vector, n int) *placement.BucketSet {

@@ -267,12 +267,7 @@ func (t *batchWriter) callsRoutines() bool {
 	calls := slices.ContainsFunc(t.change.Table.Relation.Columns, func(c desc.Column) bool {
 		return t.catalog.Type(c.Type).Kind == types.Domain // COPY runs domain checks outside the plan
 	})
-	inspect := func(e expr.Expr) {
-		expr.Walk(e, func(e expr.Expr) bool {
-			calls = calls || mayRunQueries(e)
-			return !calls
-		})
-	}
+	inspect := func(e expr.Expr) { calls = calls || expr.Contains(e, mayRunQueries) }
 	for _, tree := range t.statement.Trees() {
 		plan.Walk(tree, func(node plan.Node) { plan.Expressions(node, inspect) })
 	}

@@ -24,7 +24,7 @@ func (w *tableWriter) computeGenerated(cols []*vector.Vector, i int, except ...i
 		}
 		v, err := g.Run(b, sel)
 		if err != nil {
-			return unwrapRowError(err)
+			return vector.WithoutRow(err)
 		}
 		place := w.change.Generated[k].Column - 1
 		cols[place].Grow(i + 1)
@@ -51,7 +51,7 @@ func (w *tableWriter) checkConstraints(cols []*vector.Vector, i int) error {
 		}
 		v, err := c.Run(b, sel)
 		if err != nil {
-			return unwrapRowError(err)
+			return vector.WithoutRow(err)
 		}
 		if j := v.Index(i); !v.Nulls.Get(j) && !vector.Of[bool](v)[j] {
 			e := pgerr.Newf(pgerr.CheckViolation, "new row for relation \"%s\" violates check constraint \"%s\"", rel.Name, w.change.Checks[k].Name).On(w.schemaName(), rel.Name)
@@ -76,7 +76,7 @@ func checkViewOptions(env *op.Env, rel *desc.Relation, change *logical.Change, c
 		}
 		v, err := c.Run(&vector.Batch{Cols: cols, N: i + 1}, []int32{int32(i)})
 		if err != nil {
-			return unwrapRowError(err)
+			return vector.WithoutRow(err)
 		}
 		if j := v.Index(i); v.Nulls.Get(j) || !vector.Of[bool](v)[j] {
 			return withFailingRow(env, pgerr.Newf(pgerr.WithCheckOptionViolation, "new row violates check option for view \"%s\"", view.Name), rel, change.Named, cols, i)

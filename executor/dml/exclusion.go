@@ -50,7 +50,7 @@ func (w *tableWriter) checkExclusion(x *table.Index, e index.Entry, keys []*vect
 		err = c.CheckPeriod(w.Table.Desc, keys, i)
 	}
 	if err != nil {
-		return nil, unwrapRowError(err)
+		return nil, vector.WithoutRow(err)
 	}
 	if e.HasNull {
 		return nil, nil
@@ -76,7 +76,7 @@ func (w *tableWriter) findExcluding(x *table.Index, e index.Entry, keys []*vecto
 		return nil, err
 	}
 	found, err := w.exclusions[x.Desc.OID].Find(w.env.Context, w.env.Txn, e, keys, i, kv.Wait{Timeout: w.env.LockTimeout})
-	return found, unwrapRowError(err)
+	return found, vector.WithoutRow(err)
 }
 
 // queueExclusionCheck queues the check of row i for the end of the statement or transaction. A conflict with a row that
@@ -88,7 +88,7 @@ func (w *tableWriter) queueExclusionCheck(x *table.Index, e index.Entry, keys []
 	}
 	conflicted, err := c.Peek(w.env.Context, w.env.Txn, e, keys, i)
 	if err != nil {
-		return unwrapRowError(err)
+		return vector.WithoutRow(err)
 	}
 	return w.queueEntryCheck(x, conflicted, e, keys, i)
 }

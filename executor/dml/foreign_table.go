@@ -257,7 +257,7 @@ func (c *Modify) updateForeign(w *target, row *vector.Batch, id []string, old []
 	for k, e := range c.values {
 		v, err := e.Run(row, []int32{0})
 		if err != nil {
-			return unwrapRowError(err)
+			return vector.WithoutRow(err)
 		}
 		fresh[w.member.Number(c.change.Columns[k])-1].Set(0, v, 0)
 	}

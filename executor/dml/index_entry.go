@@ -55,7 +55,7 @@ func (w *tableWriter) appendKeys(keys []*vector.Vector, x *table.Index, cols []*
 	if e != nil && e.predicate != nil {
 		v, err := e.predicate.Run(b, sel)
 		if err != nil {
-			return nil, false, unwrapRowError(err)
+			return nil, false, vector.WithoutRow(err)
 		}
 		if j := v.Index(i); v.Nulls.Get(j) || !vector.Of[bool](v)[j] {
 			return nil, false, nil
@@ -69,7 +69,7 @@ func (w *tableWriter) appendKeys(keys []*vector.Vector, x *table.Index, cols []*
 		}
 		v, err := e.keys[k].Run(b, sel)
 		if err != nil {
-			return nil, false, unwrapRowError(err)
+			return nil, false, vector.WithoutRow(err)
 		}
 		keys[k] = v
 	}

@@ -203,7 +203,7 @@ func (n *Insert) batch(b *vector.Batch) error {
 		for i, a := range n.node.Change.Full {
 			v, err := n.values[i].Run(b, rows)
 			if err != nil {
-				return unwrapRowError(err)
+				return vector.WithoutRow(err)
 			}
 			n.cols[a.Column-1].Gather(from, v, rows)
 		}

@@ -154,7 +154,7 @@ func (n *Instead) row(in *vector.Batch) error {
 	compute := func(e *eval.Eval) (*vector.Vector, error) {
 		v, err := e.Run(in, []int32{0})
 		if err != nil {
-			return nil, unwrapRowError(err)
+			return nil, vector.WithoutRow(err)
 		}
 		return vector.NewConst(v, 0), nil
 	}

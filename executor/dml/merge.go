@@ -214,7 +214,7 @@ func (m *Merge) unmatched(row *vector.Batch) error {
 	for k, e := range w.values {
 		v, err := e.Run(row, firstRow)
 		if err != nil {
-			return unwrapRowError(err)
+			return vector.WithoutRow(err)
 		}
 		fresh[w.columns[k]-1].Set(0, v, 0)
 	}

@@ -65,7 +65,7 @@ func satisfies(row *vector.Batch, cond *eval.Eval) (bool, error) {
 	}
 	v, err := cond.Run(row, firstRow)
 	if err != nil {
-		return false, unwrapRowError(err)
+		return false, vector.WithoutRow(err)
 	}
 	return !v.Null(0) && vector.Of[bool](v)[v.Index(0)], nil
 }

@@ -520,7 +520,7 @@ func (c *Modify) updateRow(row *vector.Batch, h lockedRow, columns []int16, valu
 	for k, e := range values {
 		v, err := e.Run(row, firstRow)
 		if err != nil {
-			return unwrapRowError(err)
+			return vector.WithoutRow(err)
 		}
 		fresh[w.member.Number(columns[k])-1].Set(0, v, 0)
 	}

@@ -165,7 +165,7 @@ func (n *Insert) updateConflicting(t *target, hit *conflict, i int) (again bool,
 	if k.where != nil {
 		v, err := k.where.Run(both, one)
 		if err != nil {
-			return false, unwrapRowError(err)
+			return false, vector.WithoutRow(err)
 		}
 		if v.Null(0) || !vector.Of[bool](v)[v.Index(0)] {
 			return false, nil
@@ -181,7 +181,7 @@ func (n *Insert) updateConflicting(t *target, hit *conflict, i int) (again bool,
 	for s, a := range n.node.Change.Conflict.Set {
 		v, err := k.set[s].Run(both, one)
 		if err != nil {
-			return false, unwrapRowError(err)
+			return false, vector.WithoutRow(err)
 		}
 		fresh[t.member.Number(a.Column)-1].Set(0, v, 0)
 	}

@@ -64,7 +64,7 @@ func (c *Modify) predictionOf(set []logical.Assign, values []*eval.Eval, deletes
 func (p lockPrediction) assign(cols []*vector.Vector, b *vector.Batch, i int) (err error) {
 	for column, e := range p.values {
 		if cols[column-1], err = e.Run(b, []int32{int32(i)}); err != nil {
-			return unwrapRowError(err)
+			return vector.WithoutRow(err)
 		}
 	}
 	return nil

@@ -148,7 +148,7 @@ func (r *returning) add(b *vector.Batch, i int, old, new rowVersion) error {
 	for k, e := range r.exprs {
 		v, err := e.Run(b, r.sel[:])
 		if err != nil {
-			return unwrapRowError(err)
+			return vector.WithoutRow(err)
 		}
 		r.out.Cols[k].Grow(r.out.N + 1)
 		r.out.Cols[k].Set(r.out.N, v, i)

@@ -41,7 +41,7 @@ func (g *policyChecks) check(row *vector.Batch, i int) error {
 	for k, test := range g.tests {
 		v, err := test.Run(row, []int32{int32(i)})
 		if err != nil {
-			return unwrapRowError(err)
+			return vector.WithoutRow(err)
 		}
 		if j := v.Index(i); !v.Nulls.Get(j) && vector.Of[bool](v)[j] {
 			continue

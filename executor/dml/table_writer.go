@@ -193,13 +193,6 @@ func (w *tableWriter) schemaName() string {
 	return ""
 }
 
-func unwrapRowError(err error) error {
-	if re, ok := err.(*vector.RowError); ok {
-		return re.Err
-	}
-	return err
-}
-
 // insert stores row i under a new row number. A conflict in one of the arbiter indexes of ON CONFLICT is returned
 // instead of an error. If any is true, all indexes are arbiters.
 func (w *tableWriter) insert(cols []*vector.Vector, i int, arbiters map[types.OID]bool, any bool) (*conflict, error) {

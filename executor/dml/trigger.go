@@ -147,7 +147,7 @@ func (t *triggers) shouldFire(one *trigger, kind desc.Fires, c *triggerEvent) (b
 	}
 	v, err := one.when.Run(b, firstRow)
 	if err != nil {
-		return false, unwrapRowError(err)
+		return false, vector.WithoutRow(err)
 	}
 	return !v.Null(0) && vector.Of[bool](v)[v.Index(0)], nil
 }

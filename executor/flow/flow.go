@@ -388,10 +388,8 @@ func (s *ProjectSet) evaluate(rows *vector.Batch, from, to int) error {
 	sel := vector.Sequence(nil, rows.N)
 	for i := from; i < to; i++ {
 		v, err := s.exprs[i].Run(rows, sel)
-		if re, ok := err.(*vector.RowError); ok {
-			return re.Err
-		} else if err != nil {
-			return err
+		if err != nil {
+return vector.WithoutRow(err)
 		}
 		s.out.Cols[i] = v
 	}

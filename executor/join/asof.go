@@ -206,11 +206,8 @@ func (a *AsOf) test() error {
 		a.sel = make([]int32, 0, vector.Size)
 	}
 	kept, err := eval.Filter(a.on, a.out, a.matched, a.sel)
-	if re, ok := err.(*vector.RowError); ok {
-		err = re.Err
-	}
 	if err != nil {
-		return err
+		return vector.WithoutRow(err)
 	}
 	if a.CountFiltered(len(a.matched), len(kept)); a.node.Kind == logical.Inner {
 		if a.out.Sel = kept; len(kept) == 0 {

@@ -120,10 +120,7 @@ func values(keys []*eval.Eval, b *vector.Batch, sel []int32) ([]*vector.Vector, 
 	for i, k := range keys {
 		v, err := k.Run(b, sel)
 		if err != nil {
-			if re, ok := err.(*vector.RowError); ok {
-				return nil, re.Err
-			}
-			return nil, err
+			return nil, vector.WithoutRow(err)
 		}
 		out[i] = v
 	}
@@ -155,10 +152,7 @@ func withoutNulls(keys []*vector.Vector, sel []int32, buffer *[]int32) []int32 {
 func passes(conds []*eval.Eval, b *vector.Batch) (bool, error) {
 	sel, err := eval.Filter(conds, b, vector.Sequence(nil, 1), make([]int32, 0, 1))
 	if err != nil {
-		if re, ok := err.(*vector.RowError); ok {
-			return false, re.Err
-		}
-		return false, err
+		return false, vector.WithoutRow(err)
 	}
 	return len(sel) > 0, nil
 }

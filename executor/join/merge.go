@@ -260,10 +260,7 @@ func (m *Merge) filterPairs() (*vector.Batch, error) {
 	}
 	pass, err := eval.Filter(m.on, m.out, m.test, m.pass[:0])
 	if err != nil {
-		if re, ok := err.(*vector.RowError); ok {
-			return nil, re.Err
-		}
-		return nil, err
+		return nil, vector.WithoutRow(err)
 	}
 	m.CountFiltered(len(m.test), len(pass))
 	m.pass, m.sel = pass, m.sel[:0]

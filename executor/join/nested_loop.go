@@ -343,10 +343,7 @@ func (n *Nested) matching(row int, b *vector.Batch) ([]int32, error) {
 		n.pair.N, n.pair.Sel = b.N, b.Sel
 		var err error
 		if kept, err = eval.Filter(n.on, n.pair, sel, n.sel[:0]); err != nil {
-			if re, ok := err.(*vector.RowError); ok {
-				return nil, re.Err
-			}
-			return nil, err
+			return nil, vector.WithoutRow(err)
 		}
 		n.CountFiltered(len(sel), len(kept))
 		n.sel = kept

@@ -93,13 +93,11 @@ func cheapFirst(conds []expr.Expr) []expr.Expr {
 }
 
 // readsVarWidth reports whether an expression reads a column of variable width.
-func readsVarWidth(e expr.Expr) (found bool) {
-	expr.Walk(e, func(e expr.Expr) bool {
+func readsVarWidth(e expr.Expr) bool {
+	return expr.Contains(e, func(e expr.Expr) bool {
 		c, ok := e.(*expr.Column)
-		found = found || ok && c.T.Phys == types.Bytes
-		return !found
+		return ok && c.T.Phys == types.Bytes
 	})
-	return found
 }
 
 // mayFail reports whether an expression may raise an error.

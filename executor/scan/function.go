@@ -108,10 +108,7 @@ func (s *SetCall) Start(b *vector.Batch, i int32) error {
 		}
 		v, err := e.Run(b, []int32{i})
 		if err != nil {
-			if re, ok := err.(*vector.RowError); ok {
-				return nil, re.Err
-			}
-			return nil, err
+			return nil, vector.WithoutRow(err)
 		}
 		if e.Constant() {
 			return v, nil

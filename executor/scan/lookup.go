@@ -126,11 +126,8 @@ func (l *Lookup) Next(int) (*vector.Batch, error) {
 	if l.filter != nil {
 		l.sel[0] = 0
 		passed, err := eval.Filter(l.filter, l.wide, l.sel[:], l.sel[:0])
-		if failed, ok := err.(*vector.RowError); ok {
-			err = failed.Err
-		}
 		if len(passed) == 0 || err != nil {
-			return nil, err
+			return nil, vector.WithoutRow(err)
 		}
 	}
 	l.batch.N, l.batch.Sel = 1, nil

@@ -189,9 +189,7 @@ func (s *Spool) Next(budget int) (*vector.Batch, error) {
 		}
 		s.out.N, s.sel = n, slices.Grow(s.sel[:0], n)
 		sel, err := eval.Filter(s.rest, s.out, vector.Sequence(nil, n), s.sel)
-		if ofRow, ok := err.(*vector.RowError); ok {
-			err = ofRow.Err
-		}
+		err = vector.WithoutRow(err)
 		if s.failed = err; len(sel) > 0 {
 			return &vector.Batch{Cols: s.out.Cols[:len(s.out.Cols)-s.node.Hidden], N: n, Sel: sel}, nil
 		} else if err == nil {

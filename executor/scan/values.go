@@ -56,19 +56,10 @@ func (v *Values) compile(k int) (*eval.Eval, error) {
 		return v.compiled[at], nil
 	}
 	x, err := eval.Compile(e, nil, v.env.Env)
-	if err == nil && v.compiled != nil && !hasSubquery(e) {
+	if err == nil && v.compiled != nil && !expr.HasSubquery(e) {
 		v.compiled[at] = x
 	}
 	return x, err
-}
-
-func hasSubquery(e expr.Expr) (found bool) {
-	expr.Walk(e, func(e expr.Expr) bool {
-		_, is := e.(*expr.Subquery)
-		found = found || is
-		return !found
-	})
-	return found
 }
 
 // Next computes the next rows.

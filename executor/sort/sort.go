@@ -184,10 +184,7 @@ func (s *Sort) columns(b *vector.Batch) (cols []*vector.Vector, sel []int32, err
 	for _, e := range s.exprs {
 		v, err := e.Run(b, sel)
 		if err != nil {
-			if re, ok := err.(*vector.RowError); ok {
-				return nil, nil, re.Err
-			}
-			return nil, nil, err
+			return nil, nil, vector.WithoutRow(err)
 		}
 		cols = append(cols, v)
 	}

@@ -168,7 +168,7 @@ func (r *Route) step(t *desc.Relation, numbers map[int16]int16, cols []*vector.V
 		if key.Column == 0 {
 			v, err := l.keys[k].Run(b, sel)
 			if err != nil {
-				return 0, unwrapRowError(err)
+				return 0, vector.WithoutRow(err)
 			}
 			l.values[k] = v
 			continue
@@ -184,7 +184,7 @@ func (r *Route) step(t *desc.Relation, numbers map[int16]int16, cols []*vector.V
 		for _, h := range l.hashes {
 			v, err := h.Run(b, sel)
 			if err != nil {
-				return 0, unwrapRowError(err)
+				return 0, vector.WithoutRow(err)
 			}
 			if v.Null(i) {
 				continue
@@ -197,13 +197,6 @@ func (r *Route) step(t *desc.Relation, numbers map[int16]int16, cols []*vector.V
 
 // Values returns the partition key of t for the last row routed.
 func (r *Route) Values(t *desc.Relation) []*vector.Vector { return r.levels[t.OID].values }
-
-func unwrapRowError(err error) error {
-	if e, ok := err.(*vector.RowError); ok {
-		return e.Err
-	}
-	return err
-}
 
 func (r *Route) open(t *desc.Relation, numbers map[int16]int16) (*level, error) {
 	l := &level{scheme: partition.Of(r.catalog, t)}

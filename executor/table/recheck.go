@@ -106,10 +106,7 @@ func (r *Recheck) Row(from kv.OverflowReader, row *vector.Batch, key, value []by
 // holds reports whether the only row of a batch satisfies all conditions.
 func holds(conds []*eval.Eval, row *vector.Batch) (bool, error) {
 	sel, err := eval.Filter(conds, row, []int32{0}, make([]int32, 0, 1))
-	if e, ok := err.(*vector.RowError); ok {
-		err = e.Err
-	}
-	return len(sel) > 0, err
+	return len(sel) > 0, vector.WithoutRow(err)
 }
 
 // Constants returns row i of b as a one-row batch of constant vectors.

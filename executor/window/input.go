@@ -94,7 +94,7 @@ func (p *input) read() error {
 		for _, e := range p.exprs {
 			v, err := e.Run(b, p.left)
 			if err != nil {
-				return unwrapRowError(err)
+				return vector.WithoutRow(err)
 			}
 			p.cols = append(p.cols, v)
 		}

@@ -149,7 +149,7 @@ func (e *rangeBound) inRange(v *vector.Vector, i int, key *vector.Vector, curren
 	}
 	r, err := e.run.Run(e.args, []int32{0})
 	if err != nil {
-		return false, unwrapRowError(err)
+		return false, vector.WithoutRow(err)
 	}
 	return !r.Null(0) && vector.Of[bool](r)[r.Index(0)], nil
 }

@@ -123,7 +123,7 @@ func (v *vectorized) computeSingly() (int, error) {
 		f.Start, f.End = frame.from, frame.to
 		for i, c := range v.w.calls {
 			if err := c.run.Row(&f, &v.values[i], k); err != nil {
-				return k, unwrapRowError(err)
+				return k, vector.WithoutRow(err)
 			}
 		}
 	}

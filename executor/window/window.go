@@ -235,7 +235,7 @@ func (w *Window) compute(at int) error {
 	}
 	for i, c := range w.calls {
 		if err := c.run.Row(f, w.results[i], at); err != nil {
-			return unwrapRowError(err)
+			return vector.WithoutRow(err)
 		}
 	}
 	return nil
@@ -286,13 +286,6 @@ func (w *Window) beginCalls() error {
 		}
 	}
 	return nil
-}
-
-func unwrapRowError(err error) error {
-	if re, ok := err.(*vector.RowError); ok {
-		return re.Err
-	}
-	return err
 }
 
 // Close closes the input.

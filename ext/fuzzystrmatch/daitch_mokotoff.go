@@ -3,11 +3,11 @@ package fuzzystrmatch
 import (
 	"cmp"
 	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"unicode"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types/array"
 	"datapunk/types/vector"
@@ -119,7 +119,7 @@ func (c *coder) extend(prefix, digits string, n, expected, position int) {
 	}
 	if digit != silent && (n > 0 || digit != last.digit || last.other != 0) {
 		if longer := prefix + string(digit); len(longer) == soundCodeLength {
-			c.codes = appendNew(c.codes, longer)
+			c.codes = sliceutil.AppendUnique(c.codes, longer)
 		} else {
 			reached = append(reached, longer)
 		}
@@ -131,7 +131,7 @@ func (c *coder) extend(prefix, digits string, n, expected, position int) {
 		if n++; n < len(digits) { // so the second of two prefixes skips a digit, as it does in PostgreSQL
 			c.extend(p, digits, n, expected, position)
 		} else {
-			c.open = appendNew(c.open, p)
+			c.open = sliceutil.AppendUnique(c.open, p)
 		}
 	}
 }
@@ -176,13 +176,6 @@ func soundCodes(name string) []string {
 		c.codes = append(c.codes, prefix+strings.Repeat("0", soundCodeLength-len(prefix)))
 	}
 	return c.codes
-}
-
-func appendNew(list []string, s string) []string {
-	if slices.Contains(list, s) {
-		return list
-	}
-	return append(list, s)
 }
 
 func daitchMokotoff(_ *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {

@@ -59,8 +59,8 @@ func (o *Object) Visible(s ext.Session) bool {
 	return privilege.Inherits(o.Kind.catalog, s.User().OID, o.Owner) || o.granted(s.User().OID, selectPrivilege) || o.checkOwner(s) == nil
 }
 
-// actsAs reports whether a role gains nothing by running code as another.
-func actsAs(c catalog.Snapshot, role, owner types.OID) bool {
+// ActsAs reports whether a role gains nothing by running code as another.
+func ActsAs(c catalog.Snapshot, role, owner types.OID) bool {
 	return role == owner || privilege.Superuser(c, role) || privilege.Inherits(c, role, owner) && privilege.CanSet(c, role, owner) && !privilege.Masked(c, role)
 }
 
@@ -71,7 +71,7 @@ func ownsDatabase(s ext.Session, c catalog.Snapshot) bool {
 // checkOwner requires the right to change an object. One without an owner is also the database owner's, if that may create it.
 func (o *Object) checkOwner(s ext.Session) error {
 	k := o.Kind
-	if actsAs(k.catalog, s.User().OID, o.Owner) || k.Root.Owner == "" && k.Root.References == nil && ownsDatabase(s, k.catalog) && k.checkCreator(s) == nil {
+	if ActsAs(k.catalog, s.User().OID, o.Owner) || k.Root.Owner == "" && k.Root.References == nil && ownsDatabase(s, k.catalog) && k.checkCreator(s) == nil {
 		return nil
 	}
 	return pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of %s", o)

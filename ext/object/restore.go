@@ -183,7 +183,7 @@ func (b *batch) mapOwner(s ext.Session, r row) {
 		return
 	}
 	owner, witness := named(c, desc.ClassRole, name).OID, relationNamed(c, b.Witnesses[name])
-	if owner != 0 && actsAs(c, user.OID, owner) && (witness == nil || witness.Owner != user.OID) {
+	if owner != 0 && ActsAs(c, user.OID, owner) && (witness == nil || witness.Owner != user.OID) {
 		return
 	}
 	r.values[r.Owner] = user.Name

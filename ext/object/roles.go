@@ -82,7 +82,7 @@ func (o *Object) giveTo(s ext.Session, r row, owner types.OID) error {
 	role, err := LockRole(s, owner)
 	if err != nil {
 		return err
-	} else if !actsAs(o.Kind.catalog, s.User().OID, owner) {
+	} else if !ActsAs(o.Kind.catalog, s.User().OID, owner) {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "must be able to SET ROLE \"%s\"", role.Name)
 	}
 	values := maps.Clone(r.values)

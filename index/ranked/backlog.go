@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"datapunk/index"
+	"datapunk/internal/background"
 	"datapunk/kv"
 )
 
@@ -50,15 +51,8 @@ func NewBacklog() *Backlog {
 	return &Backlog{woken: make(chan struct{}, 1), urgent: make(chan struct{}, 1), queued: map[uint32]*generation{}, merging: map[uint32]*generation{}}
 }
 
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
 // Wake has the merger look for pending entries.
-func (b *Backlog) Wake() { signal(b.woken) }
+func (b *Backlog) Wake() { background.Wake(b.woken) }
 
 // Add records committed writes. It does not block.
 func (b *Backlog) Add(w Writes) {
@@ -89,7 +83,7 @@ func (b *Backlog) Throttle(ctx context.Context, xid kv.XID) {
 	if entries == 0 {
 		return
 	}
-	signal(b.urgent)
+	background.Wake(b.urgent)
 	deadline := time.After(time.Duration(entries) * waitPerEntry)
 	for _, merged := range merges {
 		select {

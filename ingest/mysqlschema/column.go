@@ -11,6 +11,7 @@ import (
 
 	"datapunk/ingest/mysqllex"
 	"datapunk/ingest/mysqltype"
+	"datapunk/internal/textutil"
 )
 
 // Column is a translated column.
@@ -208,10 +209,10 @@ func (t *Table) describeType(c *Column) {
 	switch part := "labels of " + c.Source; {
 	case c.Type.Name == "enum":
 		t.schema.report.Computes(t.Source.Table+"."+c.Source, "enum becomes text with a check, and sorts alphabetically")
-		t.step(Constraints, part, "ALTER TABLE %s ADD CHECK (%s IN (%s))", t.Name, c.Name, join(c.labels, ", ", Literal))
+		t.step(Constraints, part, "ALTER TABLE %s ADD CHECK (%s IN (%s))", t.Name, c.Name, textutil.Join(c.labels, ", ", Literal))
 	case c.Type.Name == "set":
 		t.Changed(c, "set becomes comma-separated text with a check")
-		t.step(Constraints, part, "ALTER TABLE %s ADD CHECK (string_to_array(%s, ',') <@ ARRAY[%s])", t.Name, c.Name, join(c.labels, ", ", Literal))
+		t.step(Constraints, part, "ALTER TABLE %s ADD CHECK (string_to_array(%s, ',') <@ ARRAY[%s])", t.Name, c.Name, textutil.Join(c.labels, ", ", Literal))
 	case c.Type.Kind == mysqltype.Spatial:
 		t.Changed(c, "a geometry becomes extended well-known text")
 	case c.Type.Unsigned:

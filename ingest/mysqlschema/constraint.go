@@ -8,6 +8,7 @@ import (
 	"github.com/pingcap/tidb/pkg/parser/ast"
 
 	"datapunk/ingest/mysqllex"
+	"datapunk/internal/textutil"
 )
 
 const unknownSyntax = "the syntax is not recognized"
@@ -83,7 +84,7 @@ func (c constraint) clause() string {
 func (t *Table) foreignKey(c constraint) {
 	r := c.Refer
 	t.step(Constraints, c.text, "ALTER TABLE %s ADD %s FOREIGN KEY (%s) REFERENCES %s (%s) ON DELETE %s ON UPDATE %s", t.Name, c.clause(),
-		join(c.Keys, ", ", keyColumn), t.schema.reference(t.Source.Database, r.Table), join(r.IndexPartSpecifications, ", ", keyColumn),
+		textutil.Join(c.Keys, ", ", keyColumn), t.schema.reference(t.Source.Database, r.Table), textutil.Join(r.IndexPartSpecifications, ", ", keyColumn),
 		cmp.Or(r.OnDelete.ReferOpt.String(), "NO ACTION"), cmp.Or(r.OnUpdate.ReferOpt.String(), "NO ACTION"))
 }
 
@@ -110,11 +111,11 @@ func (t *Table) index(c constraint) {
 			key = fmt.Sprintf("substr(%s, 1, %d)", key, k.Length)
 			t.Changed(column, "an index on a prefix becomes one on substr(), which serves only queries with that expression")
 		}
-		keys = append(keys, key+when(k.Desc, " DESC"))
+		keys = append(keys, key+textutil.When(k.Desc, " DESC"))
 	}
 	name := cmp.Or(c.Name, keyName(c.Keys[0]))
 	name = t.schema.reserve(t.Source.Database, t.Source.Table+"_"+strings.TrimPrefix(name, t.Source.Table+"_"))
-	t.step(Indexes, c.text, "CREATE %s INDEX %s ON %s (%s)", when(unique, "UNIQUE"), name, t.Name, strings.Join(keys, ", "))
+	t.step(Indexes, c.text, "CREATE %s INDEX %s ON %s (%s)", textutil.When(unique, "UNIQUE"), name, t.Name, strings.Join(keys, ", "))
 	if c.Option != nil && c.Option.Comment != "" {
 		t.step(Indexes, c.text, "COMMENT ON INDEX %s.%s IS %s", t.schema.Namespace(t.Source.Database), name, Literal(c.Option.Comment))
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/pingcap/tidb/pkg/parser/format"
 	"github.com/pingcap/tidb/pkg/parser/opcode"
 	"github.com/pingcap/tidb/pkg/parser/test_driver"
+
+	"datapunk/internal/textutil"
 )
 
 // translator writes the constructs whose meaning it can keep, and refuses all others. It infers MySQL's type of each expression, since
@@ -21,21 +23,6 @@ type translator struct {
 	result   []field // of the query whose clauses are being translated
 	refused  string
 	changes  []string
-}
-
-func join[T any](list []T, separator string, text func(T) string) string {
-	items := make([]string, len(list))
-	for i, item := range list {
-		items[i] = text(item)
-	}
-	return strings.Join(items, separator)
-}
-
-func when(condition bool, text string) string {
-	if condition {
-		return text
-	}
-	return ""
 }
 
 func (x *translator) refuse(what string) string {
@@ -94,35 +81,35 @@ func (x *translator) predicate(node ast.ExprNode) string {
 		if op := connectives[e.Op]; op != "" {
 			return x.condition(e.L) + op + x.condition(e.R)
 		} else if op := comparisons[e.Op]; e.Op == opcode.EQ || e.Op == opcode.NE || e.Op == opcode.NullEQ {
-			return join(x.compare(equality, x.terms(e.L, e.R)...), op, sqlOf)
+			return textutil.Join(x.compare(equality, x.terms(e.L, e.R)...), op, sqlOf)
 		} else if op != "" {
-			return join(x.compare(ordering, x.terms(e.L, e.R)...), op, sqlOf)
+			return textutil.Join(x.compare(ordering, x.terms(e.L, e.R)...), op, sqlOf)
 		}
 	case *ast.UnaryOperationExpr:
 		if e.Op == opcode.Not || e.Op == opcode.Not2 {
 			return "NOT " + x.condition(e.V)
 		}
 	case *ast.IsNullExpr:
-		return x.value(e.Expr) + " IS" + when(e.Not, " NOT") + " NULL"
+		return x.value(e.Expr) + " IS" + textutil.When(e.Not, " NOT") + " NULL"
 	case *ast.IsTruthExpr:
-		return fmt.Sprintf("%s IS%s %t", x.condition(e.Expr), when(e.Not, " NOT"), e.True != 0)
+		return fmt.Sprintf("%s IS%s %t", x.condition(e.Expr), textutil.When(e.Not, " NOT"), e.True != 0)
 	case *ast.BetweenExpr:
 		list := x.compare(ordering, x.terms(e.Expr, e.Left, e.Right)...)
-		return list[0].sql + when(e.Not, " NOT") + " BETWEEN " + list[1].sql + " AND " + list[2].sql
+		return list[0].sql + textutil.When(e.Not, " NOT") + " BETWEEN " + list[1].sql + " AND " + list[2].sql
 	case *ast.PatternInExpr:
 		if e.Sel != nil {
-			return join(x.compare(equality, x.terms(e.Expr, e.Sel)...), when(e.Not, " NOT")+" IN ", sqlOf)
+			return textutil.Join(x.compare(equality, x.terms(e.Expr, e.Sel)...), textutil.When(e.Not, " NOT")+" IN ", sqlOf)
 		}
 		list := x.compare(equality, append(x.terms(e.Expr), x.terms(e.List...)...)...)
 		if x.common(list).class == floatClass { // the target would round the constants to a real
 			list[0] = x.number(list[0])
 		}
-		return list[0].sql + when(e.Not, " NOT") + " IN (" + join(list[1:], ", ", sqlOf) + ")"
+		return list[0].sql + textutil.When(e.Not, " NOT") + " IN (" + textutil.Join(list[1:], ", ", sqlOf) + ")"
 	case *ast.PatternLikeOrIlikeExpr:
 		pair := x.compare(pattern, x.text(x.term(e.Expr)), x.text(x.term(e.Pattern)))
-		return join(pair, when(e.Not, " NOT")+" LIKE ", sqlOf) + " ESCAPE " + Literal(string(rune(e.Escape)))
+		return textutil.Join(pair, textutil.When(e.Not, " NOT")+" LIKE ", sqlOf) + " ESCAPE " + Literal(string(rune(e.Escape)))
 	case *ast.ExistsSubqueryExpr:
-		return when(e.Not, "NOT ") + "EXISTS " + x.value(e.Sel)
+		return textutil.When(e.Not, "NOT ") + "EXISTS " + x.value(e.Sel)
 	}
 	return ""
 }
@@ -212,5 +199,5 @@ func (x *translator) caseExpression(e *ast.CaseExpr) term {
 	for i, test := range tests {
 		sql += " WHEN " + test.sql + " THEN " + results[i].sql
 	}
-	return out.with("%s%s END", sql, when(e.ElseClause != nil, " ELSE "+results[len(results)-1].sql))
+	return out.with("%s%s END", sql, textutil.When(e.ElseClause != nil, " ELSE "+results[len(results)-1].sql))
 }

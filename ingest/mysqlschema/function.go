@@ -9,6 +9,7 @@ import (
 	"github.com/pingcap/tidb/pkg/parser/ast"
 
 	"datapunk/ingest/mysqltype"
+	"datapunk/internal/textutil"
 )
 
 // function is a template with the class of its result. Each letter of parameters says how translator.argument converts one.
@@ -133,11 +134,11 @@ func (x *translator) function(e *ast.FuncCallExpr) term {
 	case name == "greatest" || name == "least":
 		x.common(args) // MySQL and MariaDB differ in how they compare a number with a text
 		out := x.alternatives(x.compare(ordering, args...))
-		return out.with("CASE WHEN num_nulls(%[2]s) = 0 THEN %[1]s(%[2]s) END", name, join(args, ", ", sqlOf))
+		return out.with("CASE WHEN num_nulls(%[2]s) = 0 THEN %[1]s(%[2]s) END", name, textutil.Join(args, ", ", sqlOf))
 	case name == "concat":
-		return x.texts(args).with("(%s)", join(args, " || ", sqlOf))
+		return x.texts(args).with("(%s)", textutil.Join(args, " || ", sqlOf))
 	case name == "concat_ws":
-		return x.texts(args).with("concat_ws(%s)", join(args, ", ", sqlOf))
+		return x.texts(args).with("concat_ws(%s)", textutil.Join(args, ", ", sqlOf))
 	}
 	return term{sql: x.refuse(e.FnName.O + "()")}
 }
@@ -153,7 +154,7 @@ func (x *translator) texts(list []term) term {
 func (x *translator) coalesce(args []term) term {
 	out := x.alternatives(args)
 	out.irregular = out.irregular && out.class != decimalClass // unlike CASE, it shows all values with the common scale
-	return out.with("coalesce(%s)", join(args, ", ", sqlOf))
+	return out.with("coalesce(%s)", textutil.Join(args, ", ", sqlOf))
 }
 
 func (x *translator) cast(e *ast.FuncCastExpr) term {
@@ -174,9 +175,9 @@ func (x *translator) aggregate(e *ast.AggregateFuncExpr) term {
 	} else if e.Distinct {
 		x.compare(equality, args[0])
 	}
-	switch name, distinct := strings.ToLower(e.F), when(e.Distinct, "DISTINCT "); name {
+	switch name, distinct := strings.ToLower(e.F), textutil.When(e.Distinct, "DISTINCT "); name {
 	case "count":
-		return integerTerm("count(%s%s)", distinct, join(args, ", ", sqlOf))
+		return integerTerm("count(%s%s)", distinct, textutil.Join(args, ", ", sqlOf))
 	case "sum", "avg":
 		t := x.settled(x.number(args[0]))
 		sum := t.with("sum(%s%s)", distinct, t.sql)
@@ -189,7 +190,7 @@ func (x *translator) aggregate(e *ast.AggregateFuncExpr) term {
 	case "group_concat":
 		last := len(args) - 1 // the separator
 		out := x.texts(args)
-		return out.with("string_agg(%s%s, %s%s)", distinct, join(args[:last], " || ", sqlOf), args[last].sql, x.orderBy(e.Order))
+		return out.with("string_agg(%s%s, %s%s)", distinct, textutil.Join(args[:last], " || ", sqlOf), args[last].sql, x.orderBy(e.Order))
 	}
 	return term{sql: x.refuse(e.F + "()")}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/pingcap/tidb/pkg/parser/ast"
 
 	"datapunk/ingest/mysqllex"
+	"datapunk/internal/sqlscan"
 	"datapunk/types/safesql"
 )
 
@@ -84,22 +85,12 @@ func Literal(text string) string {
 	return "'" + strings.ReplaceAll(strings.ReplaceAll(text, "'", "''"), "\x00", "\uFFFD") + "'"
 }
 
-// fold changes case as PostgreSQL does, so that unquoted names in queries keep working.
-func fold(name string) string {
-	return strings.Map(func(r rune) rune {
-		if r >= 'A' && r <= 'Z' {
-			return r + 'a' - 'A'
-		}
-		return r
-	}, name)
-}
-
-func identifier(name string) string { return Quote(fold(name)) }
+func identifier(name string) string { return Quote(sqlscan.Fold(name)) }
 
 const maxName = 63
 
 func columnName(name string) string {
-	switch name = fold(name); name {
+	switch name = sqlscan.Fold(name); name {
 	case "xmin", "xmax", "cmin", "cmax", "ctid", "tableoid":
 		name += "_"
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/tidb/pkg/parser/ast"
 
 	"datapunk/ingest/mysqllex"
+	"datapunk/internal/textutil"
 )
 
 // field is a column that an expression may name, or one of a query's result.
@@ -58,6 +59,6 @@ func (x *translator) column(name *ast.ColumnName) (t term) {
 			break
 		}
 	}
-	t.sql = when(name.Table.O != "", identifier(name.Table.O)+".") + columnName(name.Name.O)
+	t.sql = textutil.When(name.Table.O != "", identifier(name.Table.O)+".") + columnName(name.Name.O)
 	return t
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/pingcap/tidb/pkg/parser/ast"
 
 	"datapunk/ingest/mysqllex"
+	"datapunk/internal/textutil"
 )
 
 // CreateView records a CREATE VIEW. It replaces an earlier one, with which a dump reserves the name.
@@ -45,7 +46,7 @@ func (s *Schema) view(name mysqllex.Name) *translatedView {
 	s.translated[name] = out
 	_, rest := statement.Object()
 	if i := rest.Find("CHECK"); i > 2 {
-		check = " WITH " + when(rest.Is(i-1, "LOCAL"), "LOCAL ") + "CHECK OPTION"
+		check = " WITH " + textutil.When(rest.Is(i-1, "LOCAL"), "LOCAL ") + "CHECK OPTION"
 		rest = rest[:i-2+rest[i-2:].Find("WITH")]
 	}
 	node, _ := s.parse("CREATE VIEW " + rest.String())
@@ -60,9 +61,9 @@ func (s *Schema) view(name mysqllex.Name) *translatedView {
 		fields[i].name = view.Cols[i].O
 	}
 	if out.fields = fields; x.finish(object) {
-		columns := join(view.Cols, ", ", func(c ast.CIStr) string { return columnName(c.O) })
-		out.sql = "CREATE VIEW " + s.relation(name) + when(columns != "", " ("+columns+")") +
-			when(statement.Is(statement.Find("SECURITY")+1, "INVOKER"), " WITH (security_invoker)") + " AS " + query + check
+		columns := textutil.Join(view.Cols, ", ", func(c ast.CIStr) string { return columnName(c.O) })
+		out.sql = "CREATE VIEW " + s.relation(name) + textutil.When(columns != "", " ("+columns+")") +
+			textutil.When(statement.Is(statement.Find("SECURITY")+1, "INVOKER"), " WITH (security_invoker)") + " AS " + query + check
 	}
 	return out
 }
@@ -83,7 +84,7 @@ func (x *translator) query(node ast.Node) (sql string, _ []field) {
 		}
 	case *ast.SetOprSelectList:
 		if order, limit = q.OrderBy, q.Limit; q.With == nil {
-			sql = join(q.Selects, " ", x.operand)
+			sql = textutil.Join(q.Selects, " ", x.operand)
 		}
 	}
 	if sql == "" {
@@ -123,10 +124,10 @@ func (x *translator) selection(q *ast.SelectStmt) (sql string) {
 	if q.Where != nil {
 		sql += " WHERE " + x.condition(q.Where)
 	}
-	list := join(q.Fields.Fields, ", ", func(f *ast.SelectField) string { return x.output(f, x.scope[outer:]) })
+	list := textutil.Join(q.Fields.Fields, ", ", func(f *ast.SelectField) string { return x.output(f, x.scope[outer:]) })
 	x.scope = slices.Insert(x.scope, outer, x.result...) // for grouping, columns hide aliases
 	if q.GroupBy != nil {
-		sql += " GROUP BY " + join(q.GroupBy.Items, ", ", func(item *ast.ByItem) string { return x.sortKey(equality, item.Expr) })
+		sql += " GROUP BY " + textutil.Join(q.GroupBy.Items, ", ", func(item *ast.ByItem) string { return x.sortKey(equality, item.Expr) })
 	}
 	if q.Having != nil {
 		sql += " HAVING " + x.condition(q.Having.Expr)
@@ -134,14 +135,14 @@ func (x *translator) selection(q *ast.SelectStmt) (sql string) {
 	for i := 0; q.Distinct && i < len(x.result); i++ {
 		x.compare(equality, x.result[i].term)
 	}
-	return "SELECT " + when(q.Distinct, "DISTINCT ") + list + sql
+	return "SELECT " + textutil.When(q.Distinct, "DISTINCT ") + list + sql
 }
 
 // output translates an item of a select list, and adds it to the result.
 func (x *translator) output(f *ast.SelectField, from []field) string {
 	if f.WildCard != nil {
 		x.result = append(x.result, slices.DeleteFunc(slices.Clone(from), func(c field) bool { return !c.belongsTo(f.WildCard.Table) })...)
-		return when(f.WildCard.Table.O != "", identifier(f.WildCard.Table.O)+".") + "*"
+		return textutil.When(f.WildCard.Table.O != "", identifier(f.WildCard.Table.O)+".") + "*"
 	}
 	out := field{name: f.AsName.O, term: x.term(f.Expr)}
 	if c, ok := unparen(f.Expr).(*ast.ColumnNameExpr); ok {
@@ -151,7 +152,7 @@ func (x *translator) output(f *ast.SelectField, from []field) string {
 	}
 	out.rounded = out.digits > out.scale
 	x.result = append(x.result, out)
-	return out.sql + when(f.AsName.O != "", " AS "+columnName(f.AsName.O))
+	return out.sql + textutil.When(f.AsName.O != "", " AS "+columnName(f.AsName.O))
 }
 
 // sortKey translates an item of GROUP BY or ORDER BY, which has to be written as in the select list.
@@ -179,7 +180,7 @@ func (x *translator) source(node ast.ResultSetNode) string {
 		} else if !ok && len(n.ColumnNames) == 0 {
 			sql, fields := x.query(n.Source)
 			x.enter(n.AsName.O, fields)
-			return when(n.Lateral, "LATERAL ") + "(" + sql + ") AS " + identifier(n.AsName.O)
+			return textutil.When(n.Lateral, "LATERAL ") + "(" + sql + ") AS " + identifier(n.AsName.O)
 		}
 	}
 	return x.refuseNode(node)
@@ -189,13 +190,13 @@ func (x *translator) join(j *ast.Join) string {
 	if j.Right == nil {
 		return x.source(j.Left)
 	}
-	sql := x.source(j.Left) + when(j.NaturalJoin, " NATURAL") + when(j.Tp == ast.LeftJoin, " LEFT") + when(j.Tp == ast.RightJoin, " RIGHT") +
+	sql := x.source(j.Left) + textutil.When(j.NaturalJoin, " NATURAL") + textutil.When(j.Tp == ast.LeftJoin, " LEFT") + textutil.When(j.Tp == ast.RightJoin, " RIGHT") +
 		" JOIN " + x.source(j.Right)
 	switch {
 	case j.On != nil:
 		sql += " ON " + x.condition(j.On.Expr)
 	case len(j.Using) > 0:
-		sql += " USING (" + join(j.Using, ", ", func(c *ast.ColumnName) string { return columnName(c.Name.O) }) + ")"
+		sql += " USING (" + textutil.Join(j.Using, ", ", func(c *ast.ColumnName) string { return columnName(c.Name.O) }) + ")"
 	case !j.NaturalJoin:
 		sql += " ON true"
 	}
@@ -206,8 +207,8 @@ func (x *translator) orderBy(order *ast.OrderByClause) string {
 	if order == nil {
 		return ""
 	}
-	return " ORDER BY " + join(order.Items, ", ", func(item *ast.ByItem) string {
-		return x.sortKey(ordering, item.Expr) + cmp.Or(when(item.Desc, " DESC NULLS LAST"), " NULLS FIRST")
+	return " ORDER BY " + textutil.Join(order.Items, ", ", func(item *ast.ByItem) string {
+		return x.sortKey(ordering, item.Expr) + cmp.Or(textutil.When(item.Desc, " DESC NULLS LAST"), " NULLS FIRST")
 	})
 }
 

@@ -105,3 +105,11 @@ func (w *Work) BlockedFor(now time.Time) time.Duration {
 }
 
 func (w *Work) blocked(now time.Time) bool { return w.waiting > 0 || now.Sub(w.lost) < forgetAfter }
+
+// Wake signals the goroutine that waits on a buffered channel, unless a signal is pending already. It never blocks.
+func Wake(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

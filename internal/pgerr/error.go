@@ -204,3 +204,13 @@ func sprintf(format string, args []any) string {
 	}
 	return fmt.Sprintf(format, args...)
 }
+
+// Message returns the text of an error without severity and SQLSTATE, or "" for nil.
+func Message(err error) string {
+	if e, ok := errors.AsType[*Error](err); ok {
+		return e.Message
+	} else if err != nil {
+		return err.Error()
+	}
+	return ""
+}

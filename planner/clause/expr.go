@@ -129,14 +129,10 @@ func TypingOf(e expr.Expr) expr.Typing {
 
 // ReturnsSet reports whether an expression calls a set-returning function.
 func ReturnsSet(e expr.Expr) bool {
-	found := false
-	expr.Walk(e, func(e expr.Expr) bool {
-		if c, ok := e.(*expr.Call); ok && c.Func.ReturnsSet {
-			found = true
-		}
-		return !found
-	})
-	return found
+	return expr.Contains(e, func(e expr.Expr) bool {
+c, ok := e.(*expr.Call)
+return ok && c.Func.ReturnsSet
+})
 }
 
 // IsVolatile reports whether two evaluations for the same row may differ. It ignores uncorrelated subqueries, which run

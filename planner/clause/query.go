@@ -39,12 +39,7 @@ func IsUnionAll(q *logical.Query) bool {
 func HasWindow(q *logical.Query) bool {
 	found := false
 	for _, t := range q.Targets {
-		expr.Walk(t.Expr, func(e expr.Expr) bool {
-			if _, ok := e.(*expr.Window); ok {
-				found = true
-			}
-			return !found
-		})
+		found = found || expr.Contains(t.Expr, expr.Is[*expr.Window])
 	}
 	return found
 }

@@ -57,7 +57,7 @@ func (s *Split) neverNull(e expr.Expr) bool {
 // countDistinct splits count(DISTINCT x) by adding x to the fragment's GROUP BY. Each fragment then sends each value
 // once per group, and the final query counts the distinct values among them.
 func (s *Split) countDistinct(a *expr.Aggregate) expr.Expr {
-	if a.Func.Name != "count" || a.Filter != nil || len(a.Args) != 1 || isConst(a.Args[0]) {
+	if a.Func.Name != "count" || a.Filter != nil || len(a.Args) != 1 || expr.Is[*expr.Const](a.Args[0]) {
 		return nil
 	}
 	if !slices.ContainsFunc(s.Fragment.GroupBy, func(key expr.Expr) bool { return expr.Equal(key, a.Args[0]) }) {

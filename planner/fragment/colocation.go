@@ -143,7 +143,7 @@ func equalities(cond expr.Expr) (list []equality) {
 			continue
 		}
 		family := hashFamily(call.Args[0].Type())
-		sides := []expr.Expr{unlabelled(call.Args[0]), unlabelled(call.Args[1])}
+		sides := []expr.Expr{expr.StripRelabel(call.Args[0]), expr.StripRelabel(call.Args[1])}
 		for i, side := range sides {
 			if column, ok := side.(*expr.Column); ok && hashFamily(side.Type()) == family &&
 				hashFamily(sides[1-i].Type()) == family {
@@ -152,13 +152,6 @@ func equalities(cond expr.Expr) (list []equality) {
 		}
 	}
 	return list
-}
-
-func unlabelled(e expr.Expr) expr.Expr {
-	if cast, ok := e.(*expr.Cast); ok && cast.Method == expr.Relabel {
-		return unlabelled(cast.Arg)
-	}
-	return e
 }
 
 // hashFamily returns the type as which values of type t are hashed into buckets; all integers, for example, hash as

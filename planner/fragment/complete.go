@@ -28,14 +28,14 @@ func SplitComplete(q *logical.Query, functions *function.Registry, newID func() 
 	for i, t := range q.Targets {
 		s.final.Targets[i].Expr = s.column(t.Expr)
 	}
-	if !queryShippable(s.Fragment) || slices.ContainsFunc(s.Fragment.GroupBy, isConst) {
+	if !queryShippable(s.Fragment) || slices.ContainsFunc(s.Fragment.GroupBy, expr.Is[*expr.Const]) {
 		return nil
 	}
 	if first := fragmentLimit(q); first != nil {
 		s.Fragment.Limit, s.Fragment.WithTies = first, q.WithTies
 		for _, o := range q.OrderBy {
 			key := q.Targets[o.Target].Expr
-			if isConst(key) {
+			if expr.Is[*expr.Const](key) {
 				return nil
 			}
 			o.Target = s.target(key)
@@ -43,12 +43,6 @@ func SplitComplete(q *logical.Query, functions *function.Registry, newID func() 
 		}
 	}
 	return s
-}
-
-// isConst reports whether e is a constant, which in a deparsed GROUP BY or ORDER BY could be taken for a column number.
-func isConst(e expr.Expr) bool {
-	_, is := e.(*expr.Const)
-	return is
 }
 
 // fragmentLimit returns the LIMIT for each fragment of a query, which is the query's LIMIT plus its OFFSET. It returns

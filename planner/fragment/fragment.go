@@ -55,7 +55,7 @@ func SplitAggregate(q *logical.Query, functions *function.Registry, newID func()
 		slices.Clone(q.On)
 	s.Fragment.GroupBy = slices.Concat(q.GroupBy, q.Dependent)
 	for i, key := range s.Fragment.GroupBy {
-		if isConst(key) || q.Sets != nil && s.target(key) != i {
+		if expr.Is[*expr.Const](key) || q.Sets != nil && s.target(key) != i {
 			// Give up. A constant key would be deparsed like a column number, and a key that occurs twice in grouping
 			// sets would need two separate columns.
 			return nil

@@ -324,7 +324,7 @@ func splitPredicates(table *logical.TableRef, q *logical.Query) (own, others []e
 // parameters, since an error in those does not depend on which rows are tested.
 func cannotFail(cond expr.Expr) bool {
 	return eval.Quiet(expr.RewriteDown(cond, func(e expr.Expr) expr.Expr {
-		if !isConst(e) && literal(e) {
+		if !expr.Is[*expr.Const](e) && literal(e) {
 			return &expr.Param{Typing: expr.Of(e.Type())}
 		}
 		return nil

@@ -28,12 +28,7 @@ func queryShippable(q *logical.Query) bool {
 }
 
 func exprShippable(e expr.Expr) bool {
-	ok := true
-	expr.Walk(e, func(e expr.Expr) bool {
-		ok = ok && nodeShippable(e)
-		return ok
-	})
-	return ok
+	return !expr.Contains(e, func(e expr.Expr) bool { return !nodeShippable(e) })
 }
 
 // ShippableType reports whether the in-memory values of a type mean the same on every node.

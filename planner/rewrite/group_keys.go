@@ -78,11 +78,7 @@ func groupsLikeIndex(f *logical.TableRef, number int16, grouped map[expr.ColumnI
 // callsGrouping reports whether a query calls GROUPING, whose arguments must stay keys.
 func callsGrouping(q *logical.Query) (found bool) {
 	logical.Expressions(q, func(e expr.Expr) {
-		expr.Walk(e, func(e expr.Expr) bool {
-			_, ok := e.(*expr.Grouping)
-			found = found || ok
-			return !found
-		})
+		found = found || expr.Contains(e, expr.Is[*expr.Grouping])
 	}, func(*logical.Query) {})
 	return found
 }

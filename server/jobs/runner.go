@@ -116,14 +116,7 @@ func (r *Runner) Reload() {
 }
 
 // Refresh is Reload for a runner that has started. It starts none.
-func (r *Runner) Refresh() { signal(r.reload) }
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
+func (r *Runner) Refresh() { background.Wake(r.reload) }
 
 // sleep waits for a duration, a signal or the end of ctx, and reports whether the signal came.
 func (r *Runner) sleep(ctx context.Context, d time.Duration, wake chan struct{}) bool {
@@ -168,7 +161,7 @@ func (r *Runner) checkOwners() (changed bool) {
 			a.cancel(errSuspended)
 		}
 		if w.suspended.Load() != (reason != "") {
-			signal(w.wake)
+			background.Wake(w.wake)
 		}
 		changed, w.verdict = changed || reason != w.verdict, reason
 	}
@@ -222,7 +215,7 @@ func (r *Runner) define(ctx context.Context, key ext.JobKey, job ext.Job, st *st
 	defer r.mu.Unlock()
 	if w := r.mu.workers[key]; w != nil {
 		w.job.Store(&job)
-		signal(w.wake)
+		background.Wake(w.wake)
 		return
 	}
 	ctx, stop := context.WithCancel(ctx)
@@ -298,7 +291,7 @@ func (r *Runner) Trigger(key ext.JobKey) bool {
 		return false
 	}
 	w.triggered.Store(true)
-	signal(w.wake)
+	background.Wake(w.wake)
 	return true
 }
 

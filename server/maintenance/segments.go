@@ -15,6 +15,7 @@ import (
 	"datapunk/executor/tally"
 	"datapunk/executor/utility"
 	"datapunk/index/column"
+	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
 	"datapunk/internal/threshold"
@@ -394,10 +395,7 @@ func (e *Node) NoteLoad(rows int64) {
 	if rows < column.Rows {
 		return
 	}
-	select {
-	case e.Loads <- struct{}{}:
-	default:
-	}
+	background.Wake(e.Loads)
 }
 
 // CacheColumns sets the size of the column cache.

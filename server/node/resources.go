@@ -14,6 +14,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/index/column"
+	"datapunk/internal/background"
 	"datapunk/internal/budget"
 	"datapunk/internal/clock"
 	"datapunk/internal/platform"
@@ -138,10 +139,7 @@ func (s *service) resize(root fs.FS) {
 		if before != cores || c.bytes != m.All {
 			s.journal.Printf("resized to %d MB of memory and %d processors", m.All>>20, cores)
 		}
-		select {
-		case c.changed <- struct{}{}:
-		default:
-		}
+		background.Wake(c.changed)
 	}
 	c.bytes, c.heap = m.All, m.Heap
 }

@@ -2,12 +2,9 @@ package servertest
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"maps"
 	"net/http"
-	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"

@@ -170,7 +170,7 @@ func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
 		s.env.Txn.NextCommand()
 	}
 	if parser.IsQuery(node) {
-		i.p.Params = callcmd.TypesOf(params)
+		i.p.Params = function.TypesOf(params)
 		x, err := s.reuse(s.env.Eval.Context, i.p, node, params)
 		if err == nil && s.calls.NonVolatile() {
 			err = x.onlyReads()
@@ -203,7 +203,7 @@ func (i *inner) utility(step *step, params []*vector.Vector) error {
 	defer func() { s.results = results }()
 	kept := &result.Buffer{Results: results}
 	s.results = kept
-	s.bind(node, &Prepared{Params: callcmd.TypesOf(params), variables: i.p.variables}, params)
+	s.bind(node, &Prepared{Params: function.TypesOf(params), variables: i.p.variables}, params)
 	tag, err := s.run(s.env.Eval.Context, i.p.sql, i.p.statement)
 	if step.kept = kept; node.GetCreateTableAsStmt() != nil || node.GetSelectStmt() != nil {
 		step.rows, _ = strconv.ParseInt(tag[min(len("SELECT "), len(tag)):], 10, 64)
@@ -320,7 +320,7 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	}
 	c := &cursor.Declared{Made: s.env.StatementTime}
 	var x *execution
-	i.p.Params, i.p.outlives = callcmd.TypesOf(params), true
+	i.p.Params, i.p.outlives = function.TypesOf(params), true
 	if name == "" && scroll == 'n' {
 		x, err = s.reuse(s.env.Eval.Context, i.p, node, params)
 	} else {

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/server/command/callcmd"
+	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
 
@@ -30,7 +31,7 @@ func (s *Session) callWith(ctx context.Context, sql string, n *pg.CallStmt, arou
 	if own, arguments, err := callcmd.FindBuiltin(&s.envs.call, sql, n, around.scope(), around.Params); err != nil {
 		return nil, err
 	} else if own != nil {
-		q := &Prepared{sql: sql, Params: callcmd.TypesOf(params), variables: around.variables, routine: around.routine}
+		q := &Prepared{sql: sql, Params: function.TypesOf(params), variables: around.variables, routine: around.routine}
 		return &callcmd.Result{}, callcmd.CallBuiltin(ctx, &s.envs.call, own, func() (ext.Row, error) { return s.firstRow(ctx, q, arguments, params, len(own.Parameters)) })
 	}
 	return around.call.Call(ctx, &s.envs.call, sql, n, around.scope(), params)

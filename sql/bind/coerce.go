@@ -569,12 +569,7 @@ func returnsSet(e expr.Expr) bool {
 
 // hasSet reports whether a set-returning call occurs anywhere in e.
 func hasSet(e expr.Expr) bool {
-	found := false
-	expr.Walk(e, func(e expr.Expr) bool {
-		found = found || returnsSet(e)
-		return !found
-	})
-	return found
+	return expr.Contains(e, returnsSet)
 }
 
 // FormatType formats a type for an error message.

@@ -312,13 +312,7 @@ func sampled(item logical.FromItem) bool {
 }
 
 func hasWindow(e expr.Expr) bool {
-	found := false
-	expr.Walk(e, func(e expr.Expr) bool {
-		_, is := e.(*expr.Window)
-		found = found || is
-		return !found
-	})
-	return found
+	return expr.Contains(e, expr.Is[*expr.Window])
 }
 
 // isColumn reports whether an expression is a column of the query's only FROM item.

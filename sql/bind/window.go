@@ -70,14 +70,7 @@ func (b *Binder) windowCall(s *scope, n *pg.FuncCall, fn *function.Func, args []
 		return nil, b.Errorf(n.Location, pgerr.WindowingError, "window function calls cannot be nested")
 	}
 	for _, a := range args {
-		nested := false
-		expr.Walk(a, func(e expr.Expr) bool {
-			if _, ok := e.(*expr.Window); ok {
-				nested = true
-			}
-			return !nested
-		})
-		if nested {
+		if expr.Contains(a, expr.Is[*expr.Window]) {
 			return nil, b.Errorf(n.Location, pgerr.WindowingError, "window function calls cannot be nested")
 		}
 		if hasSet(a) {

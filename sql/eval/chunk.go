@@ -69,7 +69,7 @@ func (e *Eval) RunSome(b *vector.Batch, sel []int32) (v *vector.Vector, n int, e
 	}
 	for {
 		v, err = e.root.eval(b, sel[:n])
-		if err == nil || plainError(err) != error(errBatchFull) {
+		if err == nil || vector.WithoutRow(err) != error(errBatchFull) {
 			if n == e.chunk && n > 0 && n < vector.Size {
 				e.chunk += 1 + n/8 // the values may have become shorter
 			}

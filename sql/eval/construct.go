@@ -580,7 +580,7 @@ func (s *cast) one(v *vector.Vector, i int) error {
 			}
 			r, err := (&Eval{root: s.elem}).Run(&vector.Batch{N: n}, vector.Sequence(nil, n))
 			if err != nil {
-				return plainError(err)
+				return vector.WithoutRow(err)
 			}
 			for k := range n {
 				out.Elems.Set(from+k, r, k)

@@ -196,7 +196,7 @@ func alone(e expr.Expr) bool {
 func (e *Eval) Value() (*vector.Vector, error) {
 	v, err := e.root.eval(&oneRow, oneSel)
 	if err != nil {
-		return nil, plainError(err)
+		return nil, vector.WithoutRow(err)
 	}
 	if v.Const {
 		return v, nil
@@ -208,14 +208,6 @@ var (
 	oneRow = vector.Batch{N: 1}
 	oneSel = []int32{0}
 )
-
-// plainError takes an error off its row.
-func plainError(err error) error {
-	if e, ok := err.(*vector.RowError); ok {
-		return e.Err
-	}
-	return err
-}
 
 // Filter narrows sel to the rows for which all conditions are true, in order, into
 // buffer. An error is at the first row that raised one; the rows before it are

@@ -10,10 +10,10 @@ type masked struct{ value, column step }
 
 func (s *masked) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	v, err := s.value.eval(b, sel)
-	if err == nil || plainError(err) == error(errBatchFull) {
+	if err == nil || vector.WithoutRow(err) == error(errBatchFull) {
 		return v, err
 	}
-	cause := pgerr.Of(plainError(err))
+	cause := pgerr.Of(vector.WithoutRow(err))
 	if cause.Code == pgerr.QueryCanceled || cause.Severity == "FATAL" {
 		return v, err
 	}

@@ -38,11 +38,8 @@ func CompileSupport(f *function.Func, of expr.Typing, env *Env) (*Support, error
 func (c *Support) Run(args ...*vector.Vector) (int32, error) {
 	c.args.Cols, c.args.N = args, 1
 	v, err := c.call.Run(&c.args, vector.Sequence(nil, 1))
-	if e, ok := err.(*vector.RowError); ok {
-		err = e.Err
-	}
 	if err != nil {
-		return 0, err
+		return 0, vector.WithoutRow(err)
 	} else if v.Null(0) {
 		return 0, pgerr.New(pgerr.NullValueNotAllowed, "support function of an operator class returned NULL")
 	}

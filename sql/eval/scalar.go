@@ -20,12 +20,12 @@ func (e *Eval) First() (*vector.Vector, error) {
 		}
 		if !e.env.uses(optimization.ScalarEvaluation) {
 			v, err := e.root.eval(&oneRow, oneSel)
-			return v, plainError(err)
+			return v, vector.WithoutRow(err)
 		}
 		e.scalar = scalarOf(e.root)
 	}
 	v, err := e.scalar()
-	return v, plainError(err)
+	return v, vector.WithoutRow(err)
 }
 
 // Own reports whether the result of First is the expression's own memory, which the caller may swap with a vector of the same type.

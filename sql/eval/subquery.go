@@ -227,7 +227,7 @@ func (s *subquery) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 		if s.value == nil || s.during != s.env.Execution || s.epoch != s.env.Epoch && (len(s.n.Outer) > 0 || len(s.n.Tests) > 0) {
 			out := vector.New(s.n.T, 1)
 			if err := s.one(out, 0); err != nil {
-				return out, &vector.RowError{Row: int(sel[0]), Err: plainError(err)}
+				return out, &vector.RowError{Row: int(sel[0]), Err: vector.WithoutRow(err)}
 			}
 			out.Const = true
 			s.value, s.epoch, s.during = out, s.env.Epoch, s.env.Execution
@@ -288,7 +288,7 @@ func (s *subquery) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 		}
 		s.env.Epoch++
 		if err := s.one(&s.out, int(i)); err != nil {
-			return &s.out, &vector.RowError{Row: int(i), Err: plainError(err)}
+			return &s.out, &vector.RowError{Row: int(i), Err: vector.WithoutRow(err)}
 		}
 		if valued {
 			s.none = vector.NewConst(&s.out, int(i))
@@ -300,7 +300,7 @@ func (s *subquery) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 // avoidable reports whether the runs of a correlated subquery may not meet an error of its set: they need not read the
 // value that caused it, and need less memory and temporary space.
 func avoidable(err error) bool {
-	class := pgerr.Of(plainError(err)).Code.Class()
+	class := pgerr.Of(vector.WithoutRow(err)).Code.Class()
 	return class == "21" || class == "22" || class == "53"
 }
 

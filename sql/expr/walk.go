@@ -45,27 +45,28 @@ func HasMoreNodes(e Expr, most int) bool {
 	return most < 0
 }
 
-// HasSubquery reports whether a subquery is in e.
-func HasSubquery(e Expr) bool {
-	found := false
+// Contains reports whether e or a node below it satisfies match. It does not look into subqueries.
+func Contains(e Expr, match func(Expr) bool) (found bool) {
 	Walk(e, func(e Expr) bool {
-		if _, ok := e.(*Subquery); ok {
-			found = true
-		}
+		found = found || match(e)
 		return !found
 	})
 	return found
 }
 
+// Is reports whether e is a node of type T.
+func Is[T Expr](e Expr) bool {
+	_, is := e.(T)
+	return is
+}
+
+// HasSubquery reports whether a subquery is in e.
+func HasSubquery(e Expr) bool { return Contains(e, Is[*Subquery]) }
+
 // Calls reports whether evaluating e calls a function that satisfies fn. That includes the comparisons in ANY, NULLIF, IS
 // DISTINCT FROM, GREATEST and row comparisons. It does not look into subqueries.
 func Calls(e Expr, fn func(*function.Func) bool) bool {
-	found := false
-	Walk(e, func(e Expr) bool {
-		found = found || NodeCalls(e, fn)
-		return !found
-	})
-	return found
+	return Contains(e, func(e Expr) bool { return NodeCalls(e, fn) })
 }
 
 // NodeCalls is like Calls for a single node, without its operands.
@@ -397,15 +398,7 @@ func Columns(e Expr, set map[ColumnID]bool) {
 }
 
 // HasParam reports whether a parameter is in e. Subqueries are not looked into.
-func HasParam(e Expr) bool {
-	found := false
-	Walk(e, func(e Expr) bool {
-		_, is := e.(*Param)
-		found = found || is
-		return !found
-	})
-	return found
-}
+func HasParam(e Expr) bool { return Contains(e, Is[*Param]) }
 
 // ImplicitCastArg returns the argument of an implicit cast, and nil for any other expression.
 func ImplicitCastArg(e Expr) Expr {
@@ -426,6 +419,14 @@ func ImplicitCastArg(e Expr) Expr {
 func StripImplicitCasts(e Expr) Expr {
 	for ImplicitCastArg(e) != nil {
 		e = ImplicitCastArg(e)
+	}
+	return e
+}
+
+// StripRelabel removes the casts around e that only relabel its type.
+func StripRelabel(e Expr) Expr {
+	if cast, ok := e.(*Cast); ok && cast.Method == Relabel {
+		return StripRelabel(cast.Arg)
 	}
 	return e
 }

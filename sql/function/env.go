@@ -10,6 +10,7 @@ import (
 	"datapunk/internal/setting"
 	"datapunk/types"
 	"datapunk/types/collate"
+	"datapunk/types/datetime"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
@@ -411,4 +412,20 @@ func (e *Env) RegexKind(collation types.OID) ctype.Kind {
 		return ctype.Libc
 	}
 	return kind
+}
+
+// Zone returns the session's time zone.
+func (e *Env) Zone() *datetime.Zone {
+	if f := e.Format; f != nil && f.Datetime != nil && f.Datetime.Zone != nil {
+		return f.Datetime.Zone
+	}
+	return datetime.UTC
+}
+
+// TypeByOID returns a built-in type or one of the catalog, or nil. A nil Env knows only the former.
+func (e *Env) TypeByOID(oid types.OID) *types.Type {
+	if t := types.Builtin(oid); t != nil || e == nil || e.Names == nil {
+		return t
+	}
+	return e.Names.TypeByOID(oid)
 }

@@ -40,14 +40,15 @@ func SpreadRow(columns []*vector.Vector, at int, v *vector.Vector, i int, typeOf
 	}
 	for k, c := range columns {
 		if len(fields) != len(columns) || fields[k].Phys() != c.Phys() {
-			return MatchRow(typesOf(fields), typesOf(columns))
+			return MatchRow(TypesOf(fields), TypesOf(columns))
 		}
 		c.Set(at, fields[k], 0)
 	}
 	return nil
 }
 
-func typesOf(columns []*vector.Vector) []*types.Type {
+// TypesOf returns the types of vectors.
+func TypesOf(columns []*vector.Vector) []*types.Type {
 	list := make([]*types.Type, len(columns))
 	for i, c := range columns {
 		list[i] = c.Type

@@ -146,10 +146,7 @@ func (k *caller) run() (*vector.Vector, error) {
 		}
 	}
 	err := k.Impl.Eval(&k.call, k.args, []int32{0}, k.out)
-	if e, ok := err.(*vector.RowError); ok {
-		err = e.Err
-	}
-	return k.out, err
+	return k.out, vector.WithoutRow(err)
 }
 
 func newStates(c *function.Call, a *desc.Aggregate, t *desc.Transition) (*states, error) {

@@ -53,13 +53,13 @@ func testRecoveryFencesOldMembers(t *testing.T) {
 	c.Start().AwaitLog("can restore", 1)
 	address := a.Options.Listen
 	a.Options.Listen = "127.0.0.1:0"
-	a.Start().AwaitFenced() // by calling the recovered node
+	awaitFenced(a.Start()) // by calling the recovered node
 	c.Stop()
 	servertest.WantErrorText(t, a.TryStart(), "is fenced")
 
 	c.Options.Listen = "127.0.0.1:0"
 	c.Start()
-	b.Start().AwaitFenced() // by being called
+	awaitFenced(b.Start()) // by being called
 	c.Stop()
 
 	a.Options.Listen = address

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"math/big"
 	"os"
 	"os/exec"
@@ -61,7 +62,7 @@ func TestPasswordOutlivesRules(t *testing.T) {
 	file := writeRules(p, "scram-sha-256")
 	p.Start().Stop()
 	os.Remove(file)
-	p.Start().WantLogin("user=bare&password=any", false)
+	wantLogin(p.Start(), "user=bare&password=any", false)
 }
 
 func TestOtherSystemUserNeedsPassword(t *testing.T) {

@@ -2,10 +2,12 @@ package replication
 
 import (
 	"context"
+	"encoding/binary"
 	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"datapunk/internal/testsize"
 	"datapunk/server/config"

@@ -8,10 +8,7 @@ import (
 // CheckDomain checks row i of v, which may be null, against a domain's constraints.
 func CheckDomain(ctx *Context, t *types.Type, v *vector.Vector, i int) error {
 	err := CheckDomains(ctx, t, v, []int32{int32(i)})
-	if row, ok := err.(*vector.RowError); ok {
-		return row.Err
-	}
-	return err
+	return vector.WithoutRow(err)
 }
 
 // CheckDomains is like CheckDomain for several rows. It returns a *vector.RowError for the first violation.

@@ -134,3 +134,11 @@ func (e *RowError) Error() string { return e.Err.Error() }
 
 // Unwrap returns the error itself.
 func (e *RowError) Unwrap() error { return e.Err }
+
+// WithoutRow returns the cause of a *RowError, and any other error itself.
+func WithoutRow(err error) error {
+	if e, ok := err.(*RowError); ok {
+		return e.Err
+	}
+	return err
+}

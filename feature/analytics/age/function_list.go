@@ -8,6 +8,7 @@ import (
 	"datapunk/feature/analytics/age/raise"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 )
 
@@ -17,12 +18,6 @@ func mapList[T any](list []T, f func(T) any) agtype.List {
 		out[i] = f(v)
 	}
 	return out
-}
-
-func reversed[S ~[]E, E any](list S) S {
-	list = slices.Clone(list)
-	slices.Reverse(list)
-	return list
 }
 
 // unary adds a function of one value of type T. demand completes the message for any other.
@@ -81,9 +76,9 @@ func (l *library) lists() {
 	})
 	l.fixed("reverse", 1, func(a []any) any {
 		if s, ok := a[0].(string); ok {
-			return string(reversed([]rune(s)))
+			return string(sliceutil.Reversed([]rune(s)))
 		}
-		return reversed(argument[agtype.List](a[0], "reverse() unsupported argument agtype"))
+		return sliceutil.Reversed(argument[agtype.List](a[0], "reverse() unsupported argument agtype"))
 	})
 	l.lenient("age_range"+variadic, integerRange)
 	l.declare("age_unnest(agtype) SETOF agtype", strict+" ROWS 10", setOf(func(_ *function.Call, a []any) agtype.List {

@@ -9,6 +9,7 @@ import (
 	"datapunk/feature/analytics/age/agtype"
 	"datapunk/feature/analytics/age/cypher"
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 )
 
@@ -130,7 +131,7 @@ func (s *search) run(from, to *side, most int64) (paths [][]int64) {
 			for _, head := range s.trace(from, middle) {
 				for _, tail := range tails {
 					s.grow((len(head) + len(tail)) * agtype.ElementSize)
-					paths = append(paths, append(reversed(head), tail[1:]...))
+					paths = append(paths, append(sliceutil.Reversed(head), tail[1:]...))
 				}
 			}
 			if !s.all {

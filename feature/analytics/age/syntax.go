@@ -7,6 +7,7 @@ import (
 	"datapunk/feature/analytics/age/agtype"
 	"datapunk/feature/analytics/age/raise"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types/array"
 	"datapunk/types/vector"
@@ -46,7 +47,7 @@ func (l *library) constructors() {
 		}
 		return agtype.Cast(elements, "path")
 	})
-	l.pure("_reverse_path(agtype)", func(a []any) any { return reversed(argument[agtype.Path](a[0], "a path is expected")) })
+	l.pure("_reverse_path(agtype)", func(a []any) any { return sliceutil.Reversed(argument[agtype.Path](a[0], "a path is expected")) })
 	l.declare("_extend(agtype, agtype, agtype)", strict, perRow(func(_ *function.Call, a []*vector.Vector, i int, out *vector.Vector) {
 		out.SetString(i, agtype.Extend(a[0].String(i), a[1].String(i), a[2].String(i)))
 	}))

@@ -31,7 +31,7 @@ func concealed(r *api.Request, err error) error {
 	if err == nil {
 		return nil
 	}
-	r.Host.Logf("realtime: could not apply the policies of realtime.messages for role %q: %q", r.Identity.Role.Name, messageOf(err))
+	r.Host.Logf("realtime: could not apply the policies of realtime.messages for role %q: %q", r.Identity.Role.Name, pgerr.Message(err))
 	e := api.ErrorOf(err, r.Identity)
 	return api.Errorf(e.Status, e.Code, "the policies of realtime.messages could not be applied (SQLSTATE %s); see the server log", e.Code)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"datapunk/feature/app/api"
+	"datapunk/internal/pgerr"
 )
 
 const topicPrefix = "realtime:"
@@ -137,7 +138,7 @@ func (c *channel) changeToken(token string) bool {
 	}
 	may, err := c.authorize(r)
 	if err != nil {
-		c.notify("system", "error", messageOf(err))
+		c.notify("system", "error", pgerr.Message(err))
 		c.end("phx_close")
 		return false
 	}
@@ -189,7 +190,7 @@ func (c *channel) authenticate() *api.Request {
 	if _, refused := errors.AsType[*api.Error](err); !refused { // a fault of the node, after which the client should reconnect
 		c.socket.stop(err)
 	}
-	c.notify("system", "error", messageOf(err))
+	c.notify("system", "error", pgerr.Message(err))
 	c.end("phx_close")
 	return nil
 }

@@ -54,7 +54,7 @@ func (c *channel) deliver(b *batch, after uint64) {
 	})
 	if err != nil {
 		if c.socket.ctx.Err() == nil {
-			r.Host.Logf("realtime: could not filter changes for role %q: %q", r.Identity.Role.Name, messageOf(err))
+			r.Host.Logf("realtime: could not filter changes for role %q: %q", r.Identity.Role.Name, pgerr.Message(err))
 		}
 		// The error of a policy may quote a row that the client must not see.
 		c.notify("postgres_changes", "error", "changes were lost (SQLSTATE "+api.ErrorOf(err, r.Identity).Code+"); see the server log")

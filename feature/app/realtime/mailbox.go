@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"datapunk/feature/app/api"
+	"datapunk/internal/background"
 )
 
 // A mailbox holds about this many bytes of messages, and as many of batches.
@@ -153,8 +154,5 @@ func (m *mailbox) oldest(position uint64, now time.Time) (uint64, time.Time) {
 }
 
 func (m *mailbox) signal() {
-	select {
-	case m.ready <- struct{}{}:
-	default:
-	}
+	background.Wake(m.ready)
 }

@@ -186,15 +186,8 @@ func (s *socket) close() {
 		s.hub.slow.Add(1)
 	}
 	const maxReason = 123
-	reason := messageOf(cause)
+	reason := pgerr.Message(cause)
 	_ = s.conn.Close(status, strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")) // the client may be gone
-}
-
-func messageOf(err error) string {
-	if e, ok := errors.AsType[*pgerr.Error](err); ok {
-		return e.Message
-	}
-	return err.Error()
 }
 
 func (s *socket) post(i item) {
@@ -243,6 +236,6 @@ func (s *socket) handle(m *message) {
 		err = c.handle(m)
 	}
 	if err != nil {
-		s.reply(m, "error", object{"reason": messageOf(err)})
+		s.reply(m, "error", object{"reason": pgerr.Message(err)})
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/app/api"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 const (
@@ -44,7 +45,7 @@ func (o *bucketOptions) values() (public, size, types any, err error) {
 		}
 	}
 	if list != nil {
-		types = jsonText(list)
+		types = textutil.JSON(list)
 	}
 	if o.SizeLimit != nil && string(o.SizeLimit) != "null" {
 		size, err = parseSize(strings.Trim(string(o.SizeLimit), `"`))

@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"datapunk/internal/textutil"
 )
 
 const (
@@ -102,7 +104,7 @@ func listPage(r *request) error {
 	if len(list) > limit {
 		list = list[:limit]
 		at.Name, at.Time = list[limit-1]["name"], list[limit-1]["moment"]
-		page["nextCursor"], page["nextCursorKey"] = base64.RawURLEncoding.EncodeToString([]byte(jsonText(at))), at.Name
+		page["nextCursor"], page["nextCursorKey"] = base64.RawURLEncoding.EncodeToString([]byte(textutil.JSON(at))), at.Name
 	}
 	folders, objects := []record{}, []record{}
 	for _, entry := range list {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"net/http"
 	"strings"
+
+	"datapunk/internal/textutil"
 )
 
 // file is what a request declares about an object. A resumable upload stores it as JSON.
@@ -57,7 +59,7 @@ func (tx transaction) writeRow(f *file, p *permit) (id string, maxSize int64, er
 	owner, ownerID := tx.r.owner()
 	metadata := record{"size": f.Size, "contentLength": f.Size, "mimetype": f.Type, "cacheControl": f.CacheControl, "eTag": f.etag,
 		"lastModified": formatTime(tx.r.Host.Now()), "httpStatusCode": http.StatusOK}
-	args := []any{rows[0][0], f.Bucket, f.Name, owner, ownerID, jsonText(metadata), f.Metadata}
+	args := []any{rows[0][0], f.Bucket, f.Name, owner, ownerID, textutil.JSON(metadata), f.Metadata}
 	var written bool
 	if f.Upsert {
 		if err := p.coversOld(tx, f.Bucket, f.Name); err != nil {
@@ -209,7 +211,7 @@ func (r *request) remove(names []string) (removed []record, err error) {
 	defer r.sweepSoon()
 	err = retryDeadlocks(func() error {
 		return r.transact(writing, func(tx transaction) (err error) {
-			removed, err = tx.records(objectColumns, "DELETE FROM storage.objects WHERE bucket_id = $1 AND name = ANY ($2) RETURNING "+objectColumns, r.bucket, textArray(names))
+			removed, err = tx.records(objectColumns, "DELETE FROM storage.objects WHERE bucket_id = $1 AND name = ANY ($2) RETURNING "+objectColumns, r.bucket, textutil.Array(names))
 			return err
 		})
 	})
@@ -248,13 +250,4 @@ func checkNames(names []string) error {
 		}
 	}
 	return nil
-}
-
-// textArray returns the input text of a text[].
-func textArray(list []string) string {
-	escape, quoted := strings.NewReplacer(`\`, `\\`, `"`, `\"`), make([]string, len(list))
-	for i, text := range list {
-		quoted[i] = `"` + escape.Replace(text) + `"`
-	}
-	return "{" + strings.Join(quoted, ",") + "}"
 }

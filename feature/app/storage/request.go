@@ -192,9 +192,3 @@ func (r *request) newRecord(columns string, row ext.Row) (record, error) {
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
-
-// jsonText encodes a value that has only strings, numbers and valid JSON.
-func jsonText(value any) string {
-	text, _ := json.Marshal(value)
-	return string(text)
-}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"datapunk/feature/app/api"
+	"datapunk/internal/textutil"
 )
 
 // Resumable uploads follow TUS 1.0.0 (tus.io).
@@ -31,7 +32,7 @@ type resumable struct {
 }
 
 // user identifies who may continue an upload.
-func (r *request) user() string { return jsonText([]string{r.Identity.Role.Name, r.subject()}) }
+func (r *request) user() string { return textutil.JSON([]string{r.Identity.Role.Name, r.subject()}) }
 
 func describeTUS(r *request) error {
 	h := r.w.Header()
@@ -95,7 +96,7 @@ func createUpload(r *request) error {
 		} else if rows[0].Int(0) >= maxResumable {
 			return api.Errorf(http.StatusTooManyRequests, "SlowDown", "A user can have at most %d unfinished uploads", maxResumable)
 		}
-		return w.create(tx, jsonText(u))
+		return w.create(tx, textutil.JSON(u))
 	}); err != nil {
 		return err
 	}

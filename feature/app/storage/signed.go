@@ -14,6 +14,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/app/api"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 // The token of a signed URL is a grant, encrypted as a JWE. The gateway accepts no JWE, and has other keys.
@@ -73,7 +74,7 @@ func (g grant) seal(key []byte) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	sealed, err := encrypter.Encrypt([]byte(jsonText(g)))
+	sealed, err := encrypter.Encrypt([]byte(textutil.JSON(g)))
 	if err != nil {
 		return "", err
 	}
@@ -123,7 +124,7 @@ func (r *request) sign(o signOptions) (urls map[string]string, err error) {
 	var key []byte
 	var visible []record
 	if err := r.transact(reading, func(tx transaction) (err error) {
-		if visible, err = tx.records("id, name", "SELECT id, name FROM storage.objects WHERE bucket_id = $1 AND name = ANY ($2)", r.bucket, textArray(o.Paths)); err == nil {
+		if visible, err = tx.records("id, name", "SELECT id, name FROM storage.objects WHERE bucket_id = $1 AND name = ANY ($2)", r.bucket, textutil.Array(o.Paths)); err == nil {
 			key, err = tx.key(forDownload)
 		}
 		return err

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/feature/app/api"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -127,7 +128,7 @@ func (w *sweeper) deleteBatch(s adminSession) error {
 		}
 		ids = append(ids, next.id)
 	}
-	rows, _, err := s.run("SELECT ARRAY(SELECT id FROM storage.contents c WHERE id = ANY ($1::uuid[]) AND object_id IS NULL AND "+unreferenced+")", textArray(ids))
+	rows, _, err := s.run("SELECT ARRAY(SELECT id FROM storage.contents c WHERE id = ANY ($1::uuid[]) AND object_id IS NULL AND "+unreferenced+")", textutil.Array(ids))
 	if err != nil {
 		return err
 	}

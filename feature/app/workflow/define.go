@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"datapunk/catalog"
-	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/ext/object"
 	"datapunk/feature/internal/outbox"
@@ -30,11 +28,6 @@ func exec(s ext.Session, sql string, args ...any) error {
 	return err
 }
 
-// actsAs reports whether a role gains nothing by running SQL as a workflow's owner.
-func actsAs(c catalog.Snapshot, role, owner types.OID) bool {
-	return role == owner || privilege.Superuser(c, role) || privilege.Inherits(c, role, owner) && privilege.CanSet(c, role, owner) && !privilege.Masked(c, role)
-}
-
 // findOwn runs a query for an ID and an owner, and checks the latter.
 func findOwn(s ext.Session, kind, sql string, name any) (id int64, err error) {
 	rows, err := query(s, sql, name)
@@ -42,7 +35,7 @@ func findOwn(s ext.Session, kind, sql string, name any) (id int64, err error) {
 		return 0, cmp.Or[error](err, pgerr.Newf(pgerr.UndefinedObject, `%s "%v" does not exist`, kind, name))
 	}
 	snapshot, err := s.Catalog()
-	if err == nil && !actsAs(snapshot, s.User().OID, types.OID(rows[0].Int(1))) {
+	if err == nil && !object.ActsAs(snapshot, s.User().OID, types.OID(rows[0].Int(1))) {
 		err = pgerr.Newf(pgerr.InsufficientPrivilege, `must be owner of %s "%v"`, kind, name)
 	}
 	return rows[0].Int(0), err

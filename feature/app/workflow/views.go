@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
+	"datapunk/ext/object"
 	"datapunk/types"
 )
 
@@ -64,7 +65,7 @@ func ownRows(sql string) func(ext.Session, func(string) bool) ([]ext.Row, error)
 		}
 		var own []string
 		for _, w := range all {
-			if actsAs(snapshot, s.User().OID, types.OID(w.Int(1))) {
+			if object.ActsAs(snapshot, s.User().OID, types.OID(w.Int(1))) {
 				own = append(own, fmt.Sprint(w[0]))
 			}
 		}

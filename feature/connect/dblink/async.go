@@ -67,7 +67,7 @@ func (c *call) cancelQuery() (any, error) {
 	ctx, cancel := context.WithTimeout(function.Pinned(c.session.Context()), c.Timeout())
 	defer cancel()
 	if err := c.CancelRequest(ctx); err != nil {
-		return remote.Message(err), nil
+		return pgerr.Message(err), nil
 	}
 	return "OK", nil
 }

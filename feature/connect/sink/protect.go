@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/label"
+	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/ext/secret"
@@ -53,9 +54,7 @@ func (p protection) hides(then *desc.Relation, number int16, v *vector.Vector) b
 		return false
 	}
 	root := p.table
-	for root.Bound != nil {
-		root = p.catalog.Relation(root.Parents[0])
-	}
+	root = partition.Root(p.catalog, root)
 	_, encrypted := label.Of(p.catalog, secret.Provider, desc.ID{Class: desc.ClassRelation, OID: root.OID, Sub: root.Number(p.table.ColumnName(column))})
 	return encrypted && (v.Type.OID != types.OIDText && v.Type.OID != types.OIDBytea || !p.vault.IsSealed(v.Bytes(0)))
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
 )
 
@@ -61,18 +62,11 @@ func Wake(s ext.Session, extension string) {
 	w.transaction = s.Env().Clock.Transaction()
 	s.OnCommit(func() {
 		if wake, found := wakers(h, extension).Load(database); found {
-			signal(wake.(chan struct{}))
+			background.Wake(wake.(chan struct{}))
 		} else {
 			h.Jobs().Reload()
 		}
 	})
-}
-
-func signal(wake chan struct{}) {
-	select {
-	case wake <- struct{}{}:
-	default:
-	}
 }
 
 // Jobs is for ext.Extension.Jobs.
@@ -152,7 +146,7 @@ func (d *dispatcher) start(ctx context.Context, t *Task) {
 			d.host.Sleep(ctx, ext.MaxBackOff)
 		}
 		d.ended.Store(t.ID, true)
-		signal(d.wake)
+		background.Wake(d.wake)
 	})
 }
 

@@ -93,7 +93,7 @@ func (e *Entry[C]) checkAlive() error {
 	if e.lost == nil {
 		return nil
 	}
-	return pgerr.Newf(pgerr.ConnectionException, "connection to server \"%s\" was lost", e.Server.Name).WithDetail("%s", Message(e.lost))
+	return pgerr.Newf(pgerr.ConnectionException, "connection to server \"%s\" was lost", e.Server.Name).WithDetail("%s", pgerr.Message(e.lost))
 }
 
 // serves reports whether a user shares the connection. Through a mapping without a remote name, users keep their own.

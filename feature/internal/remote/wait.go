@@ -96,14 +96,6 @@ func (w *Watchdog) abort(ctx context.Context, finished <-chan struct{}) {
 	}
 }
 
-// Message returns the text of an error without severity and SQLSTATE.
-func Message(err error) string {
-	if e, ok := errors.AsType[*pgerr.Error](err); ok {
-		return e.Message
-	}
-	return err.Error()
-}
-
 // ConnectError returns the error for a failed attempt to connect. Cancellation and missing privileges keep their own.
 func ConnectError(ctx context.Context, message string, err error) error {
 	if ctx.Err() != nil {
@@ -115,7 +107,7 @@ func ConnectError(ctx context.Context, message string, err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = errors.New("timeout expired")
 	}
-	return pgerr.New(pgerr.SqlclientUnableToEstablishSqlconnection, message).WithDetail("%s", Message(err))
+	return pgerr.New(pgerr.SqlclientUnableToEstablishSqlconnection, message).WithDetail("%s", pgerr.Message(err))
 }
 
 var _ Configurable = (*Watchdog)(nil)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -58,7 +59,7 @@ func (m *model) column(r *desc.Relation, number int16, of *object) (o *object, d
 		return o, definition
 	}
 
-	alter, only := "ALTER TABLE "+table, "ALTER TABLE "+when(r.View == nil, "ONLY ")+table
+	alter, only := "ALTER TABLE "+table, "ALTER TABLE "+textutil.When(r.View == nil, "ONLY ")+table
 	if c.Inherited == 0 && r.OfType == 0 {
 		o.naming.rename = alter + " RENAME COLUMN " + name + " TO "
 	}
@@ -84,8 +85,8 @@ func (m *model) column(r *desc.Relation, number int16, of *object) (o *object, d
 		}
 	}
 	if !o.column.derived {
-		o.create = alter + " ADD COLUMN " + when(c.Inherited > 0, "IF NOT EXISTS ") + definition + added
-		o.drop = "ALTER TABLE " + when(r.Partition == nil && len(r.Children) > 0, "ONLY ") + table + " DROP COLUMN " + name
+		o.create = alter + " ADD COLUMN " + textutil.When(c.Inherited > 0, "IF NOT EXISTS ") + definition + added
+		o.drop = "ALTER TABLE " + textutil.When(r.Partition == nil && len(r.Children) > 0, "ONLY ") + table + " DROP COLUMN " + name
 	}
 	o.alter = func(old *object) ([]string, bool) {
 		return o.column.alterFrom(old.column, alter+" ALTER COLUMN "+name, name, r.Kind == desc.Table)
@@ -105,16 +106,16 @@ func (m *model) notNull(o *object, r *desc.Relation, alter string, inherited boo
 		return p != nil && p.BequeathsNotNull() && p.NotNullDef.NotValid
 	})
 	// A change of the parent's reaches the children, which then restate theirs.
-	a := attribute{name: "null", inlined: c.Inherited == 0 && r.OfType == 0 && !notValid || onlyInherited, value: when(inherited, "inherited"),
-		set: alter + " ALTER COLUMN " + name + when(c.RejectsNull(), " SET") + when(!c.RejectsNull(), " DROP") + " NOT NULL", reset: alter + " ALTER COLUMN " + name + " DROP NOT NULL"}
+	a := attribute{name: "null", inlined: c.Inherited == 0 && r.OfType == 0 && !notValid || onlyInherited, value: textutil.When(inherited, "inherited"),
+		set: alter + " ALTER COLUMN " + name + textutil.When(c.RejectsNull(), " SET") + textutil.When(!c.RejectsNull(), " DROP") + " NOT NULL", reset: alter + " ALTER COLUMN " + name + " DROP NOT NULL"}
 	given := c.NotNullName != "" && !onlyInherited && c.NotNullName != desc.MakeName(r.Name, c.Name, "not_null")
-	named, noInherit := when(given, " CONSTRAINT "+m.ident(c.NotNullName)), when(c.NotNullDef.NoInherit, " NO INHERIT")
-	if attributes := noInherit + when(notValid, " NOT VALID"); attributes != "" {
-		add := "ADD" + when(!inherited, named) + " NOT NULL " + name + attributes
-		a.set, a.change = alter+" "+add, when(!inherited, a.reset+", "+add)
+	named, noInherit := textutil.When(given, " CONSTRAINT "+m.ident(c.NotNullName)), textutil.When(c.NotNullDef.NoInherit, " NO INHERIT")
+	if attributes := noInherit + textutil.When(notValid, " NOT VALID"); attributes != "" {
+		add := "ADD" + textutil.When(!inherited, named) + " NOT NULL " + name + attributes
+		a.set, a.change = alter+" "+add, textutil.When(!inherited, a.reset+", "+add)
 	}
 	o.attributes = append(o.attributes, a)
-	return when(c.NotNull || c.RejectsNull() && r.Bound != nil, named+" NOT NULL"+noInherit)
+	return textutil.When(c.NotNull || c.RejectsNull() && r.Bound != nil, named+" NOT NULL"+noInherit)
 }
 
 var storageNames = map[byte]string{'p': "PLAIN", 'e': "EXTERNAL", 'm': "MAIN", 'x': "EXTENDED"}
@@ -127,7 +128,7 @@ func (m *model) tuning(o *object, alter string) {
 	}
 	if usual := c.valueType.Storage; c.Storage != 0 && c.Storage != usual { // ALTER COLUMN TYPE resets it
 		o.attributes = append(o.attributes, attribute{name: "storage", value: c.typeClause,
-			set: alter + " SET STORAGE " + storageNames[c.Storage], reset: when(c.valueType.Len < 0, alter+" SET STORAGE "+storageNames[usual])})
+			set: alter + " SET STORAGE " + storageNames[c.Storage], reset: textutil.When(c.valueType.Len < 0, alter+" SET STORAGE "+storageNames[usual])})
 	}
 	if method := map[byte]string{'p': "pglz", 'l': "lz4"}[c.Compression]; method != "" {
 		o.attributes = append(o.attributes, attribute{name: "compression", value: c.typeClause,
@@ -181,7 +182,7 @@ func (c *column) alterFrom(old *column, alter, name string, stored bool) (sql []
 	if retyped {
 		using := ""
 		if stored && c.castTarget != old.castTarget {
-			using = " USING " + name + when(!castable(old.valueType.Root(), c.valueType.Root()), "::text") + "::" + c.castTarget
+			using = " USING " + name + textutil.When(!castable(old.valueType.Root(), c.valueType.Root()), "::text") + "::" + c.castTarget
 		}
 		sql = append(sql, alter+" TYPE "+c.typeClause+using)
 	}
@@ -219,7 +220,7 @@ func (c *column) losesFrom(old *column) bool {
 
 // sequenceOptions adds the parameters of a sequence as one attribute, since they are only valid together, and returns them.
 func sequenceOptions(o *object, s *desc.SequenceDef, typeName string) string {
-	options := fmt.Sprintf("START WITH %d INCREMENT BY %d MINVALUE %d MAXVALUE %d CACHE %d %sCYCLE", s.Start, s.Increment, s.Min, s.Max, s.Cache, when(!s.Cycle, "NO "))
+	options := fmt.Sprintf("START WITH %d INCREMENT BY %d MINVALUE %d MAXVALUE %d CACHE %d %sCYCLE", s.Start, s.Increment, s.Min, s.Max, s.Cache, textutil.When(!s.Cycle, "NO "))
 	o.setInline("options", "ALTER "+o.target+" AS "+typeName+" "+options, "")
 	return options
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -22,8 +23,8 @@ func (m *model) addConstraint(r *desc.Relation, oid types.OID, name string, rank
 	o := m.addOnTable(constraintID(oid), "CONSTRAINT", name, r.OID, rank)
 	table, name := m.relationName(r.OID), m.ident(name)
 	o.definition = m.printed("constraint", oid)
-	o.create = "ALTER TABLE " + when(!recurses && r.Partition != nil, "ONLY ") + table + " ADD CONSTRAINT " + name + " " + o.definition
-	o.drop = "ALTER TABLE " + when(r.Partition == nil && len(r.Children) > 0, "ONLY ") + table + " DROP CONSTRAINT " + name
+	o.create = "ALTER TABLE " + textutil.When(!recurses && r.Partition != nil, "ONLY ") + table + " ADD CONSTRAINT " + name + " " + o.definition
+	o.drop = "ALTER TABLE " + textutil.When(r.Partition == nil && len(r.Children) > 0, "ONLY ") + table + " DROP CONSTRAINT " + name
 	o.naming.rename = "ALTER TABLE " + table + " RENAME CONSTRAINT " + name + " TO "
 	o.validating("ALTER TABLE "+table, name)
 	return o

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/internal/compat"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -51,7 +52,7 @@ func (m *model) role(r *desc.Role) {
 	o := m.addPlain(r, "ROLE", r.Name, sharedRank, 0)
 	alter, options := "ALTER "+o.target, ""
 	for i, has := range []bool{r.Superuser, !r.NoInherit, r.CreateRole, r.CreateDB, r.Login, r.Replication, r.BypassRLS} {
-		option := " " + when(!has, "NO") + []string{"SUPERUSER", "INHERIT", "CREATEROLE", "CREATEDB", "LOGIN", "REPLICATION", "BYPASSRLS"}[i]
+		option := " " + textutil.When(!has, "NO") + []string{"SUPERUSER", "INHERIT", "CREATEROLE", "CREATEDB", "LOGIN", "REPLICATION", "BYPASSRLS"}[i]
 		options += option
 		o.setInline("option "+strconv.Itoa(i), alter+option, "")
 	}
@@ -69,8 +70,8 @@ func (m *model) role(r *desc.Role) {
 	}
 	for _, g := range r.MemberOf {
 		group, member := m.roleName(g.Role), m.ident(r.Name)
-		with := list(when(g.Admin, "ADMIN OPTION"), when(g.Inherit != nil && *g.Inherit == r.NoInherit, "INHERIT "+boolean(r.NoInherit)), when(g.NoSet, "SET false"))
-		grant := "GRANT " + group + " TO " + member + when(with != "", " WITH "+with)
+		with := list(textutil.When(g.Admin, "ADMIN OPTION"), textutil.When(g.Inherit != nil && *g.Inherit == r.NoInherit, "INHERIT "+boolean(r.NoInherit)), textutil.When(g.NoSet, "SET false"))
+		grant := "GRANT " + group + " TO " + member + textutil.When(with != "", " WITH "+with)
 		o.set(grant, grant, "REVOKE "+group+" FROM "+member)
 	}
 	m.settings(o, alter, r.Config)
@@ -84,7 +85,7 @@ func (m *model) database(d *desc.Database) {
 	o.definition, o.lossy, o.acl = o.target, true, m.acl('d', d.Owner, d.Grants, o.target)
 	l := system.AppliedLocale(d, compat.PG17)
 	o.create = "CREATE " + o.target + " TEMPLATE template0 LC_COLLATE " + literal(l.Collate) + " LC_CTYPE " + literal(l.Ctype) +
-		when(l.Builtin != "", " LOCALE_PROVIDER builtin BUILTIN_LOCALE "+literal(l.Builtin)) + options
+		textutil.When(l.Builtin != "", " LOCALE_PROVIDER builtin BUILTIN_LOCALE "+literal(l.Builtin)) + options
 	o.setInline("options", alter+options, "")
 	m.inTablespace(o, alter, d.Space)
 	m.settings(o, alter, d.Config)

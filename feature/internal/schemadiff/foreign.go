@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/textutil"
 	"datapunk/sql/conceal"
 )
 
@@ -18,7 +19,7 @@ func (m *model) genericOptions(o *object, alter string, options []string) string
 		o.attributes = append(o.attributes, attribute{name: "option " + name, inlined: true, value: option,
 			set: alter + " OPTIONS (ADD " + item + ")", change: alter + " OPTIONS (SET " + item + ")", reset: alter + " OPTIONS (DROP " + m.ident(name) + ")"})
 	}
-	return when(all != nil, " OPTIONS ("+list(all...)+")")
+	return textutil.When(all != nil, " OPTIONS ("+list(all...)+")")
 }
 
 func (m *model) wrapper(w *desc.ForeignWrapper) {
@@ -40,7 +41,7 @@ func (m *model) wrapper(w *desc.ForeignWrapper) {
 
 func (m *model) server(s *desc.ForeignServer) {
 	o := m.addPlain(s, "SERVER", s.Name, serverRank, s.Owner)
-	alter, kind, version := "ALTER "+o.target, when(s.Type != "", " TYPE "+literal(s.Type)), when(s.Version != "", " VERSION "+literal(s.Version))
+	alter, kind, version := "ALTER "+o.target, textutil.When(s.Type != "", " TYPE "+literal(s.Type)), textutil.When(s.Version != "", " VERSION "+literal(s.Version))
 	wrapper := " FOREIGN DATA WRAPPER " + m.nameOf(desc.ClassForeignWrapper, s.Wrapper)
 	if version != "" {
 		o.setInline("version", alter+version, alter+" VERSION NULL")
@@ -80,10 +81,10 @@ func (m *model) mayRead(u *desc.UserMapping, server *desc.ForeignServer) bool {
 
 func (m *model) publication(p *desc.Publication) {
 	o := m.addPlain(p, "PUBLICATION", p.Name, publicationRank, p.Owner)
-	publish := list(when(p.Without&desc.Insert == 0, "insert"), when(p.Without&desc.Update == 0, "update"),
-		when(p.Without&desc.Delete == 0, "delete"), when(p.Without&desc.Truncate == 0, "truncate"))
+	publish := list(textutil.When(p.Without&desc.Insert == 0, "insert"), textutil.When(p.Without&desc.Update == 0, "update"),
+		textutil.When(p.Without&desc.Delete == 0, "delete"), textutil.When(p.Without&desc.Truncate == 0, "truncate"))
 	options := "(publish = " + literal(publish) + ", publish_via_partition_root = " + boolean(p.ViaRoot) + ")"
-	o.definition = "CREATE " + o.target + when(p.AllTables, " FOR ALL TABLES")
+	o.definition = "CREATE " + o.target + textutil.When(p.AllTables, " FOR ALL TABLES")
 	o.create = o.definition + " WITH " + options
 	o.setInline("options", "ALTER "+o.target+" SET "+options, "")
 	if set := "ALTER " + o.target + " SET (publish_generated_columns = "; p.Generated {
@@ -91,7 +92,7 @@ func (m *model) publication(p *desc.Publication) {
 	}
 }
 
-func boolean(value bool) string { return cmp.Or(when(value, "true"), "false") }
+func boolean(value bool) string { return cmp.Or(textutil.When(value, "true"), "false") }
 
 func (m *model) publishedTable(p *desc.PublicationTable) {
 	publication, table := m.nameOf(desc.ClassPublication, p.Publication), m.catalog.Relation(p.Relation)
@@ -124,12 +125,12 @@ func (m *model) subscription(s *desc.Subscription) {
 		slot = literal(*s.Slot)
 	}
 	publications := " PUBLICATION " + list(each(s.Publications, m.ident)...)
-	options := list("slot_name = "+slot, "binary = "+boolean(s.Binary), "streaming = "+cmp.Or(when(s.Parallel, "parallel"), boolean(s.Stream)),
-		"disable_on_error = "+boolean(s.DisableOnError), "synchronous_commit = "+literal(cmp.Or(s.Commit, "off")), when(s.NoOrigin, "origin = none"),
-		when(s.AsTableOwner, "run_as_owner = false"), when(s.PasswordRequired, "password_required = true"), when(s.Failover, "failover = true"))
+	options := list("slot_name = "+slot, "binary = "+boolean(s.Binary), "streaming = "+cmp.Or(textutil.When(s.Parallel, "parallel"), boolean(s.Stream)),
+		"disable_on_error = "+boolean(s.DisableOnError), "synchronous_commit = "+literal(cmp.Or(s.Commit, "off")), textutil.When(s.NoOrigin, "origin = none"),
+		textutil.When(s.AsTableOwner, "run_as_owner = false"), textutil.When(s.PasswordRequired, "password_required = true"), textutil.When(s.Failover, "failover = true"))
 	o.definition = o.target + boolean(s.TwoPhase)
 	o.create = "CREATE " + o.target + " CONNECTION " + literal(connection) + publications +
-		" WITH (" + list("connect = false", options, when(s.TwoPhase, "two_phase = true")) + ")"
+		" WITH (" + list("connect = false", options, textutil.When(s.TwoPhase, "two_phase = true")) + ")"
 	o.attributes = append(o.attributes, attribute{name: "connection", inlined: true, value: s.Connection, set: alter + " CONNECTION " + literal(connection)})
 	o.setInline("publications", alter+" SET"+publications+" WITH (refresh = false)", "")
 	o.setInline("options", alter+" SET ("+options+")", "")

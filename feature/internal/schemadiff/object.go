@@ -183,14 +183,6 @@ func (o *object) replaceIfExtended(old *object) ([]string, bool) {
 	return []string{"CREATE OR REPLACE" + strings.TrimPrefix(o.create, "CREATE")}, true
 }
 
-// when returns text if a condition holds.
-func when(condition bool, text string) string {
-	if condition {
-		return text
-	}
-	return ""
-}
-
 // list joins the texts that are not empty with commas.
 func list(items ...string) string {
 	return strings.Join(slices.DeleteFunc(items, func(item string) bool { return item == "" }), ", ")

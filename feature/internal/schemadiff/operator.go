@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/textutil"
 )
 
 func (m *model) operator(d *desc.Operator) {
@@ -15,10 +16,10 @@ func (m *model) operator(d *desc.Operator) {
 		left = m.typeName(d.Left, -1)
 	}
 	o := m.addNamed(d, "OPERATOR", name+"("+left+", "+m.typeName(d.Right, -1)+")", operatorRank, d.Owner)
-	o.create = "CREATE OPERATOR " + name + " (" + list(m.callback("FUNCTION", d.Func), when(d.Left != 0, "LEFTARG = "+left),
+	o.create = "CREATE OPERATOR " + name + " (" + list(m.callback("FUNCTION", d.Func), textutil.When(d.Left != 0, "LEFTARG = "+left),
 		"RIGHTARG = "+m.typeName(d.Right, -1), m.reference("COMMUTATOR", desc.ClassOperator, d.Commutator),
 		m.reference("NEGATOR", desc.ClassOperator, d.Negator), m.callback("RESTRICT", d.Restrict), m.callback("JOIN", d.Join),
-		when(d.Hashes, "HASHES"), when(d.Merges, "MERGES")) + ")"
+		textutil.When(d.Hashes, "HASHES"), textutil.When(d.Merges, "MERGES")) + ")"
 }
 
 // members returns the items of an operator family or class as CREATE and as DROP spell them.
@@ -58,11 +59,11 @@ func (m *model) operatorClass(c *desc.OperatorClass) {
 	} else if items == nil {
 		items = append(items, "STORAGE "+m.typeName(c.Input, -1))
 	}
-	o.create = "CREATE OPERATOR CLASS " + m.qualified(c.Schema, c.Name) + when(c.Default, " DEFAULT") + " FOR TYPE " + m.typeName(c.Input, -1) +
+	o.create = "CREATE OPERATOR CLASS " + m.qualified(c.Schema, c.Name) + textutil.When(c.Default, " DEFAULT") + " FOR TYPE " + m.typeName(c.Input, -1) +
 		using + " FAMILY " + m.nameOf(desc.ClassOpFamily, c.Family) + " AS " + list(items...)
 }
 
 func (m *model) accessMethod(a *desc.AccessMethod) {
 	o := m.addNamed(a, "ACCESS METHOD", m.ident(a.Name), operatorRank, 0)
-	o.create = "CREATE " + o.target + " TYPE " + when(a.Index, "INDEX") + when(!a.Index, "TABLE") + " HANDLER " + m.nameOf(desc.ClassProc, a.Handler)
+	o.create = "CREATE " + o.target + " TYPE " + textutil.When(a.Index, "INDEX") + textutil.When(!a.Index, "TABLE") + " HANDLER " + m.nameOf(desc.ClassProc, a.Handler)
 }

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/internal/textutil"
 	"datapunk/sql/redact"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -145,7 +146,7 @@ func (m *model) storageParameters(o *object, alter string, options []string, inl
 		o.attributes = append(o.attributes, attribute{name: "parameter " + name, inlined: inlined,
 			set: alter + " SET (" + all[len(all)-1] + ")", reset: alter + " RESET (" + name + ")"})
 	}
-	return when(all != nil, " WITH ("+list(all...)+")")
+	return textutil.When(all != nil, " WITH ("+list(all...)+")")
 }
 
 // setClause prints a name=value pair of a function, role or database.

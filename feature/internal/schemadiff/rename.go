@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
 	"datapunk/feature/internal/origin"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -117,7 +118,7 @@ func (r *renamer) rename(o, n *object) {
 	}
 	if o.naming.name != n.naming.name {
 		r.vacate(o, o.source.Lookup().Namespace, n.naming.name)
-		r.add(o, o.naming.rename+r.from.ident(n.naming.name)+when(o.column != nil && o.rank == typeRank, " CASCADE"))
+		r.add(o, o.naming.rename+r.from.ident(n.naming.name)+textutil.When(o.column != nil && o.rank == typeRank, " CASCADE"))
 		r.apply(o, o.naming.schema, n.naming.name)
 	}
 	if schema != o.naming.schema {

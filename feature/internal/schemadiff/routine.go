@@ -9,6 +9,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
+	"datapunk/internal/textutil"
 	"datapunk/sql/routine"
 	"datapunk/types"
 )
@@ -30,12 +31,12 @@ func (m *model) arguments(f *desc.Function, full bool) string {
 	for _, a := range f.Args {
 		switch t := m.typeName(a.Type, -1); {
 		case full && a.Mode != 't':
-			if t = argumentModes[a.Mode] + when(a.Name != "", m.ident(a.Name)+" ") + t; a.Default != "" {
+			if t = argumentModes[a.Mode] + textutil.When(a.Name != "", m.ident(a.Name)+" ") + t; a.Default != "" {
 				t += " DEFAULT " + m.expression(a.Default, 0)
 			}
 			items = append(items, t)
 		case a.Input():
-			items = append(items, when(f.Aggregate != nil, argumentModes[a.Mode])+t)
+			items = append(items, textutil.When(f.Aggregate != nil, argumentModes[a.Mode])+t)
 		}
 	}
 	switch a := f.Aggregate; {
@@ -82,7 +83,7 @@ func (m *model) function(f *desc.Function) {
 	case len(columns) > 0:
 		o.create += " RETURNS TABLE(" + list(columns...) + ")"
 	case f.Kind != 'p':
-		o.create += " RETURNS " + when(f.Set, "SETOF ") + m.typeName(f.Return, -1)
+		o.create += " RETURNS " + textutil.When(f.Set, "SETOF ") + m.typeName(f.Return, -1)
 	}
 	o.create += "\n    " + m.properties(f) + "\n    "
 	switch {
@@ -100,10 +101,10 @@ func (m *model) properties(f *desc.Function) string {
 	if f.Language <= routine.C {
 		usualCost = 1
 	}
-	text := "LANGUAGE " + m.ident(system.LanguageName(m.catalog, f.Language)) + when(f.Kind == 'w', " WINDOW") +
-		map[byte]string{'i': " IMMUTABLE", 's': " STABLE"}[f.Volatility] + when(f.Strict, " STRICT") + when(f.Definer, " SECURITY DEFINER") +
-		when(f.Leakproof, " LEAKPROOF") + when(parallelModes[f.Parallel] != "", " PARALLEL "+parallelModes[f.Parallel]) +
-		when(f.Cost != usualCost, fmt.Sprint(" COST ", f.Cost)) + when(f.Rows > 0 && f.Rows != 1000, fmt.Sprint(" ROWS ", f.Rows))
+	text := "LANGUAGE " + m.ident(system.LanguageName(m.catalog, f.Language)) + textutil.When(f.Kind == 'w', " WINDOW") +
+		map[byte]string{'i': " IMMUTABLE", 's': " STABLE"}[f.Volatility] + textutil.When(f.Strict, " STRICT") + textutil.When(f.Definer, " SECURITY DEFINER") +
+		textutil.When(f.Leakproof, " LEAKPROOF") + textutil.When(parallelModes[f.Parallel] != "", " PARALLEL "+parallelModes[f.Parallel]) +
+		textutil.When(f.Cost != usualCost, fmt.Sprint(" COST ", f.Cost)) + textutil.When(f.Rows > 0 && f.Rows != 1000, fmt.Sprint(" ROWS ", f.Rows))
 	for _, setting := range f.Config {
 		_, clause := m.setClause(setting)
 		text += "\n    " + clause
@@ -114,8 +115,8 @@ func (m *model) properties(f *desc.Function) string {
 func (m *model) aggregate(f *desc.Function) string {
 	a := f.Aggregate
 	options := append(m.transition("", &a.Transition), m.callback("COMBINEFUNC", a.Combine), m.callback("SERIALFUNC", a.Serialize),
-		m.callback("DESERIALFUNC", a.Deserialize), m.reference("SORTOP", desc.ClassOperator, a.SortOp), when(a.Kind == 'h', "HYPOTHETICAL"),
-		when(parallelModes[f.Parallel] != "", "PARALLEL = "+parallelModes[f.Parallel]))
+		m.callback("DESERIALFUNC", a.Deserialize), m.reference("SORTOP", desc.ClassOperator, a.SortOp), textutil.When(a.Kind == 'h', "HYPOTHETICAL"),
+		textutil.When(parallelModes[f.Parallel] != "", "PARALLEL = "+parallelModes[f.Parallel]))
 	if a.Moving != nil {
 		options = append(append(options, m.transition("M", a.Moving)...), m.callback("MINVFUNC", a.Moving.Inverse))
 	}
@@ -125,8 +126,8 @@ func (m *model) aggregate(f *desc.Function) string {
 func (m *model) transition(prefix string, t *desc.Transition) []string {
 	modify := cmp.Or(map[byte]string{'s': "SHAREABLE", 'w': "READ_WRITE"}[t.Modify], "READ_ONLY")
 	options := []string{m.callback(prefix+"SFUNC", t.Func), prefix + "STYPE = " + m.typeName(t.Type, -1),
-		when(t.Space != 0, prefix+"SSPACE = "+strconv.Itoa(int(t.Space))), m.callback(prefix+"FINALFUNC", t.Final),
-		when(t.Extra, prefix+"FINALFUNC_EXTRA"), when(t.Final != 0 || t.Modify != 0, prefix+"FINALFUNC_MODIFY = "+modify)}
+		textutil.When(t.Space != 0, prefix+"SSPACE = "+strconv.Itoa(int(t.Space))), m.callback(prefix+"FINALFUNC", t.Final),
+		textutil.When(t.Extra, prefix+"FINALFUNC_EXTRA"), textutil.When(t.Final != 0 || t.Modify != 0, prefix+"FINALFUNC_MODIFY = "+modify)}
 	if t.Initial != nil {
 		options = append(options, prefix+"INITCOND = "+literal(*t.Initial))
 	}
@@ -135,7 +136,7 @@ func (m *model) transition(prefix string, t *desc.Transition) []string {
 
 func (m *model) eventTrigger(t *desc.EventTrigger) {
 	o := m.addPlain(t, "EVENT TRIGGER", t.Name, eventTriggerRank, t.Owner)
-	o.create = "CREATE " + o.target + " ON " + m.ident(t.Event) + when(len(t.Tags) > 0, " WHEN TAG IN ("+list(each(t.Tags, literal)...)+")") +
+	o.create = "CREATE " + o.target + " ON " + m.ident(t.Event) + textutil.When(len(t.Tags) > 0, " WHEN TAG IN ("+list(each(t.Tags, literal)...)+")") +
 		" EXECUTE FUNCTION " + m.signature(t.Function)
 	if word := enabledWords[t.Enabled]; word != "" {
 		o.set("enabled", "ALTER "+o.target+" "+word, "ALTER "+o.target+" ENABLE")

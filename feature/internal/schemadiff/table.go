@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -84,7 +85,7 @@ func (m *model) table(r *desc.Relation) {
 	if r.Persistence == desc.Unlogged {
 		o.setInline("persistence", alter+" SET UNLOGGED", alter+" SET LOGGED")
 	}
-	prefix := "CREATE " + when(r.Persistence == desc.Unlogged, "UNLOGGED ") + relationKinds[r.Kind] + " " + name
+	prefix := "CREATE " + textutil.When(r.Persistence == desc.Unlogged, "UNLOGGED ") + relationKinds[r.Kind] + " " + name
 	if r.Persistence == desc.Temp {
 		prefix = "CREATE TEMPORARY TABLE " + m.ident(r.Name)
 	}
@@ -96,7 +97,7 @@ func (m *model) table(r *desc.Relation) {
 		o.set("forced row security", alter+" FORCE ROW LEVEL SECURITY", alter+" NO FORCE ROW LEVEL SECURITY")
 	}
 	if identity, ok := map[byte]string{'f': "FULL", 'n': "NOTHING", 'i': ""}[r.Replica]; ok && r.Kind == desc.Table { // an index sets itself
-		o.set("replica identity", when(identity != "", alter+" REPLICA IDENTITY "+identity), alter+" REPLICA IDENTITY DEFAULT")
+		o.set("replica identity", textutil.When(identity != "", alter+" REPLICA IDENTITY "+identity), alter+" REPLICA IDENTITY DEFAULT")
 	}
 	m.constraints(r)
 	m.rules(r)
@@ -219,7 +220,7 @@ func (m *model) policies(r *desc.Relation) {
 	for _, p := range r.Policies {
 		o := m.addOnTable(desc.ID{Class: desc.ClassPolicy, OID: p.OID}, "POLICY", p.Name, r.OID, triggerRank)
 		o.needs = needed(p.Depends)
-		o.create = "CREATE " + o.target + when(p.Restrictive, " AS RESTRICTIVE") + " FOR " + commands[p.Command] + " TO " +
+		o.create = "CREATE " + o.target + textutil.When(p.Restrictive, " AS RESTRICTIVE") + " FOR " + commands[p.Command] + " TO " +
 			cmp.Or(list(each(p.Roles, m.roleName)...), "PUBLIC")
 		if p.Using != "" {
 			o.create += " USING (" + m.expression(p.Using, r.OID) + ")"

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/charset"
 )
@@ -102,10 +103,10 @@ func (m *model) baseType(o *object, b *desc.BaseDef) {
 	for i, name := range []string{"INPUT", "OUTPUT", "RECEIVE", "SEND", "TYPMOD_IN", "TYPMOD_OUT", "SUBSCRIPT"} {
 		options = append(options, m.callback(name, baseTypeFunctions(b)[i]))
 	}
-	options = append(options, when(b.Length > 0, "INTERNALLENGTH = "+strconv.Itoa(int(b.Length))), when(b.ByValue, "PASSEDBYVALUE"),
+	options = append(options, textutil.When(b.Length > 0, "INTERNALLENGTH = "+strconv.Itoa(int(b.Length))), textutil.When(b.ByValue, "PASSEDBYVALUE"),
 		"ALIGNMENT = "+map[byte]string{'c': "char", 's': "int2", 'i': "int4", 'd': "double"}[b.Align], "STORAGE = "+storageNames[b.Storage],
 		"CATEGORY = "+literal(string(b.Category)), "DELIMITER = "+literal(string(b.Delimiter)),
-		when(b.Preferred, "PREFERRED = true"), when(b.Collatable, "COLLATABLE = true"))
+		textutil.When(b.Preferred, "PREFERRED = true"), textutil.When(b.Collatable, "COLLATABLE = true"))
 	if b.Default != nil {
 		options = append(options, "DEFAULT = "+literal(*b.Default))
 	}
@@ -125,12 +126,12 @@ func (m *model) collation(c *desc.Collation) {
 		locale = "lc_collate = " + literal(c.Collate) + ", lc_ctype = " + literal(c.Ctype)
 	}
 	provider := map[byte]string{'i': "icu", 'c': "libc", 'b': "builtin"}[c.Provider]
-	o.create = "CREATE " + o.target + " (" + list(when(provider != "", "provider = "+provider), locale, when(c.Loose, "deterministic = false")) + ")"
+	o.create = "CREATE " + o.target + " (" + list(textutil.When(provider != "", "provider = "+provider), locale, textutil.When(c.Loose, "deterministic = false")) + ")"
 }
 
 func (m *model) conversion(c *desc.Conversion) {
 	o := m.addPlaced(c, "CONVERSION", c.Placed, "", operatorRank)
-	o.create = "CREATE " + when(c.Default, "DEFAULT ") + o.target + " FOR " + literal(charset.ByID(c.From).Name) + " TO " +
+	o.create = "CREATE " + textutil.When(c.Default, "DEFAULT ") + o.target + " FOR " + literal(charset.ByID(c.From).Name) + " TO " +
 		literal(charset.ByID(c.To).Name) + " FROM " + m.nameOf(desc.ClassProc, c.Function)
 }
 

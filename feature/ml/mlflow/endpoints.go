@@ -8,6 +8,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 // handler returns the response, or nil for an empty one.
@@ -112,5 +113,5 @@ func dispatch(s ext.Session, args ext.Row) (any, error) {
 	if response == nil {
 		return "{}", err
 	}
-	return encode(response), err
+	return textutil.JSON(response), err
 }

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+
+	"datapunk/internal/textutil"
 )
 
 // MLflow's filters are comparisons joined by AND.
@@ -113,7 +115,7 @@ func (s *search) comparison(written, value string, numeric bool) string {
 		for i := range list {
 			list[i] = unquote(list[i])
 		}
-		return operator + " (SELECT jsonb_array_elements_text(" + s.parameter(encode(list)) + "::jsonb))"
+		return operator + " (SELECT jsonb_array_elements_text(" + s.parameter(textutil.JSON(list)) + "::jsonb))"
 	case !numeric && unquote(value) != value && is("=", "!=", "LIKE", "ILIKE"):
 		return operator + " " + s.parameter(unquote(value))
 	}

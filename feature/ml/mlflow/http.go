@@ -14,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/ext"
+	"datapunk/internal/textutil"
 )
 
 // exchange is an authenticated HTTP request.
@@ -99,7 +100,7 @@ func (x *exchange) serveAPI() error {
 			parameters[name] = values
 		}
 	}
-	return x.call(x.path, cmp.Or(string(body), encode(parameters)))
+	return x.call(x.path, cmp.Or(string(body), textutil.JSON(parameters)))
 }
 
 func (x *exchange) call(endpoint, body string) error {
@@ -118,7 +119,7 @@ func (x *exchange) serveArtifacts() error {
 	case isFile && x.Method == http.MethodGet:
 		return x.download(path)
 	case isFile:
-		return x.call("artifacts", encode(object{"path": path}))
+		return x.call("artifacts", textutil.JSON(object{"path": path}))
 	}
 	return x.serveAPI()
 }

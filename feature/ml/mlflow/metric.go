@@ -1,5 +1,7 @@
 package mlflow
 
+import "datapunk/internal/textutil"
+
 type metric struct {
 	pair
 	Timestamp     integer `json:"timestamp"`
@@ -43,7 +45,7 @@ func logMetrics(r *request) error {
 			ON CONFLICT (run_id, key) DO UPDATE SET step = excluded.step, timestamp = excluded.timestamp, value = excluded.value
 			WHERE (excluded.step, excluded.timestamp, excluded.value) > (l.step, l.timestamp, l.value)
 		)
-		UPDATE mlflow.runs SET metric_count = metric_count + (SELECT count(*) FROM added) WHERE run_id = $1 RETURNING metric_count`, r.RunID, encode(r.Metrics))
+		UPDATE mlflow.runs SET metric_count = metric_count + (SELECT count(*) FROM added) WHERE run_id = $1 RETURNING metric_count`, r.RunID, textutil.JSON(r.Metrics))
 }
 
 func getMetricHistory(r *request) (object, error) {

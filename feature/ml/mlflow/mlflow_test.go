@@ -10,6 +10,7 @@ import (
 
 	_ "datapunk/feature/ml/pgml"
 	"datapunk/internal/testsize"
+	"datapunk/internal/textutil"
 	"datapunk/server/nodetest"
 )
 
@@ -113,7 +114,7 @@ func FuzzFilter(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		s := &search{entity: runs}
 		s.addFilter(text)
-		s.addSortKey(json.RawMessage(encode(text)))
+		s.addSortKey(json.RawMessage(textutil.JSON(text)))
 		if sql := strings.Join(append(s.conditions, s.sortKeys...), " "); strings.ContainsAny(sql, "§;`") {
 			t.Fatal(sql)
 		}

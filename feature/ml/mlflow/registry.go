@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"strconv"
 	"strings"
+
+	"datapunk/internal/textutil"
 )
 
 const versionJSON = `to_jsonb(t) - 'artifact_uri' || jsonb_build_object('version', version::text, 'status', 'READY', 'tags', mlflow.pairs(t.tags),
@@ -133,7 +135,7 @@ func getLatestVersions(r *request) (object, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.page("model_versions", maxPage, versionJSON, latestVersions("$1")+" WHERE $2 OR $3::jsonb ? current_stage", r.Name, len(r.Stages) == 0, encode(r.Stages))
+	return r.page("model_versions", maxPage, versionJSON, latestVersions("$1")+" WHERE $2 OR $3::jsonb ? current_stage", r.Name, len(r.Stages) == 0, textutil.JSON(r.Stages))
 }
 
 // byAlias is a condition on versions. The alias "latest" always exists.

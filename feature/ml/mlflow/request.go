@@ -6,6 +6,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 type object = map[string]any
@@ -73,12 +74,6 @@ func (i *integer) UnmarshalJSON(text []byte) error {
 	return err
 }
 
-// encode is for values made of strings, integers and valid JSON, with which Marshal cannot fail.
-func encode(value any) string {
-	text, _ := json.Marshal(value)
-	return string(text)
-}
-
 func invalid(format string, args ...any) error {
 	return pgerr.Newf(pgerr.InvalidParameterValue, format, args...)
 }
@@ -103,7 +98,7 @@ func (r *request) properties(pairs []pair) (string, error) {
 		}
 		values[p.Key] = p.Value
 	}
-	return encode(values), nil
+	return textutil.JSON(values), nil
 }
 
 func (r *request) newID() (string, error) {

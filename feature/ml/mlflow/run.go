@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+
+	"datapunk/internal/textutil"
 )
 
 const (
@@ -106,7 +108,7 @@ func appendNew(r *request, column string, elements []object) error {
 		return nil
 	}
 	return runs.update(r, column+" = "+column+` || (SELECT coalesce(jsonb_agg(e), '[]') FROM jsonb_array_elements(?::jsonb) e
-		WHERE NOT `+column+" @> jsonb_build_array(e))", encode(elements))
+		WHERE NOT `+column+" @> jsonb_build_array(e))", textutil.JSON(elements))
 }
 
 func logInputs(r *request) error {

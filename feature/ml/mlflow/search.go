@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"datapunk/internal/textutil"
 )
 
 const defaultPage, maxPage = 1000, 50000
@@ -40,7 +42,7 @@ func (s *search) inView(view string) {
 }
 
 func (s *search) inExperiments(r *request) {
-	ids := s.parameter("{"+strings.Trim(encode(r.ExperimentIDs), "[]")+"}") + "::bigint[]"
+	ids := s.parameter("{"+strings.Trim(textutil.JSON(r.ExperimentIDs), "[]")+"}") + "::bigint[]"
 	if slices.Contains(r.ExperimentIDs, 0) {
 		ids += " || ARRAY(SELECT e.experiment_id FROM mlflow.experiments e WHERE e.name = " + s.parameter(r.defaultExperiment()) + ")"
 	}

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
@@ -297,7 +298,7 @@ func (x *extractor) pattern(operand expr.Expr, operator string) {
 	for _, k := range x.keys(operand) {
 		if installed != nil {
 			k.options = " " + format.QuoteIdent(x.catalog.Schema(installed.Schema).Name) + ".gin_trgm_ops"
-			k.of.matched = appendNew(k.of.matched, k)
+			k.of.matched = sliceutil.AppendUnique(k.of.matched, k)
 		} else if x.lacksTrigrams != nil {
 			*x.lacksTrigrams = true
 		}
@@ -329,7 +330,7 @@ func (x *extractor) filters(conditions []expr.Expr) {
 			continue
 		}
 		if whole, operands := x.keys(condition), x.keys(operand); len(whole) == 1 && len(operands) == 1 && (!compared || x.hasFewValues(operand)) {
-			whole[0].of.filters = appendNew(whole[0].of.filters, filter{whole[0].sql, operands[0]})
+			whole[0].of.filters = sliceutil.AppendUnique(whole[0].of.filters, filter{whole[0].sql, operands[0]})
 		}
 	}
 }
@@ -359,25 +360,18 @@ func (x *extractor) comparison(operand expr.Expr, operator string, other expr.Ex
 		switch u := k.of; operator {
 		case "=":
 			if other != nil && expr.Mentions(other, func(expr.ColumnID) bool { return true }) {
-				u.joined = appendNew(u.joined, k)
+				u.joined = sliceutil.AppendUnique(u.joined, k)
 			} else {
-				u.equal = appendNew(u.equal, k)
+				u.equal = sliceutil.AppendUnique(u.equal, k)
 			}
 		case "<", "<=", ">", ">=":
 			u.ordered = append(u.ordered, []key{k})
 		case "~~", "^@":
 			u.ordered = append(u.ordered, []key{k}, []key{{u, k.sql, " text_pattern_ops"}})
 		case "@>", "<@", "&&", "@@", "@?", "?", "?|", "?&":
-			u.contained = appendNew(u.contained, k)
+			u.contained = sliceutil.AppendUnique(u.contained, k)
 		}
 	}
-}
-
-func appendNew[T comparable](list []T, value T) []T {
-	if slices.Contains(list, value) {
-		return list
-	}
-	return append(list, value)
 }
 
 func ascending(list []expr.Expr) (order []expr.Order) {

@@ -115,7 +115,7 @@ func mayFail(e expr.Expr) bool {
 		return e.Method == expr.ByElement || e.Method == expr.ByIO && e.T.OID != types.Text.OID
 	case *expr.Call:
 		if name := e.Func.Name; (name == "date" || name == "date_trunc") && e.Args[len(e.Args)-1].Type() == types.Timestamp {
-			return len(e.Args) == 2 && !isConst(e.Args[0])
+			return len(e.Args) == 2 && !expr.Is[*expr.Const](e.Args[0])
 		}
 	case *expr.Array:
 		return e.Nested
@@ -123,11 +123,6 @@ func mayFail(e expr.Expr) bool {
 		return true
 	}
 	return expr.NodeCalls(e, func(f *function.Func) bool { return !f.Leakproof && !slices.Contains(infallibleFunctions, f.Name) })
-}
-
-func isConst(e expr.Expr) bool {
-	_, ok := e.(*expr.Const)
-	return ok
 }
 
 var (
@@ -160,11 +155,7 @@ func (x *extractor) publishable(table *desc.Relation, c *expr.Const, parent *exp
 
 // isStructural reports whether a constant under a call is a JSON key, a unit, a time zone, a weight, a length or a position.
 func isStructural(call *expr.Call, c *expr.Const, text string) bool {
-	first := false
-	expr.Walk(call.Args[0], func(e expr.Expr) bool {
-		first = first || e == expr.Expr(c)
-		return !first
-	})
+	first := expr.Contains(call.Args[0], func(e expr.Expr) bool { return e == expr.Expr(c) })
 	switch name := call.Func.Name; name {
 	case "date_trunc", "date_part", "extract", "timezone":
 		return expr.StripImplicitCasts(call.Args[0]) == expr.Expr(c)

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext/engine/whatif"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/types"
 )
@@ -146,7 +147,7 @@ type outcome struct {
 
 func (o outcome) used() (list []*candidate) {
 	for _, l := range o.scanned {
-		list = appendNew(list, l.of)
+		list = sliceutil.AppendUnique(list, l.of)
 	}
 	return list
 }
@@ -254,7 +255,7 @@ func (a *analysis) steps(proposals map[*query][]proposal) (list []*step) {
 		for _, p := range proposals[q] {
 			q.mentions[mention{p.keys[0].of.table.OID, p.keys[0].sql}] = true
 			if c := a.bind(p); c != nil {
-				own = appendNew(own, c)
+				own = sliceutil.AppendUnique(own, c)
 			}
 		}
 		// Partial indexes are cheaper, but full ones may serve more queries. So the best of each kind is a move.

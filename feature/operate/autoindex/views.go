@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/parser"
 	"datapunk/types"
 )
@@ -63,7 +64,7 @@ func statementArray(queries []*query) string {
 	var elements []string
 	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 	for i := 0; i < len(queries) && len(elements) < maxShownStatements; i++ {
-		elements = appendNew(elements, `"`+escape.Replace(withoutConstants(queries[i].text))+`"`)
+		elements = sliceutil.AppendUnique(elements, `"`+escape.Replace(withoutConstants(queries[i].text))+`"`)
 	}
 	return "{" + strings.Join(elements, ",") + "}"
 }

@@ -10,6 +10,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/feature/internal/origin"
 	"datapunk/types"
@@ -102,10 +103,10 @@ func Layout(s ext.Session, c catalog.Snapshot, subjects *desc.Relation) (string,
 	for _, oid := range slices.Sorted(maps.Keys(leading)) {
 		for _, rel := range c.Relation(oid).InheritanceTree(c) {
 			for _, k := range owningKeys(c, rel, nil) {
-				if target := c.Relation(k.Target); k.OID != 0 && k.Parent == 0 && partitionRoot(c, rel).OID == oid && leading[partitionRoot(c, target).OID] {
+				if target := c.Relation(k.Target); k.OID != 0 && k.Parent == 0 && partition.Root(c, rel).OID == oid && leading[partition.Root(c, target).OID] {
 					key := recordedKey{From: recordColumns(rel, k.Columns), To: recordColumns(target, k.Keys)}
 					for _, other := range keysOn(rel, k.Columns) {
-						if root := partitionRoot(c, c.Relation(other.Target)).OID; !slices.Contains(key.Targets, root) {
+						if root := partition.Root(c, c.Relation(other.Target)).OID; !slices.Contains(key.Targets, root) {
 							key.Targets = append(key.Targets, root)
 						}
 					}
@@ -193,9 +194,9 @@ func (keys *missingKeys) add(c, now catalog.Snapshot, recorded recordedKey) {
 	target, referenced, targetConverted := recorded.To.in(c, now)
 	lost := lostKey{table: rel, columns: columns}
 	for _, k := range keysOn(rel, columns) {
-		other := partitionRoot(c, c.Relation(k.Target))
+		other := partition.Root(c, c.Relation(k.Target))
 		switch detaches := k.OnDelete == 'n' || k.OnDelete == 'd'; {
-		case target != nil && other.OID == partitionRoot(c, target).OID:
+		case target != nil && other.OID == partition.Root(c, target).OID:
 			if !detaches {
 				return
 			}
@@ -246,7 +247,7 @@ func comparableKeys(column, key *types.Type) bool {
 func (keys missingKeys) unfollowed(c catalog.Snapshot) map[types.OID]lostKey {
 	tables := map[types.OID]lostKey{}
 	for _, k := range keys.lost {
-		for oid := range leadingTo(c, partitionRoot(c, k.table), keys.borrowed) {
+		for oid := range leadingTo(c, partition.Root(c, k.table), keys.borrowed) {
 			tables[oid] = k
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -30,7 +31,7 @@ func (f *finder) withRemains(absent []subject) ([]subject, error) {
 				return nil, err
 			}
 			for _, k := range owningKeys(c, rel, borrowed) {
-				if k.OID != 0 || k.Target != table.OID || partitionRoot(c, rel).OID == table.OID || !rel.HasStorage() ||
+				if k.OID != 0 || k.Target != table.OID || partition.Root(c, rel).OID == table.OID || !rel.HasStorage() ||
 					!slices.Equal(namesOf(table, k.Keys), primary) {
 					continue
 				}

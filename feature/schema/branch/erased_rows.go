@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -134,20 +135,13 @@ func owningKeys(c catalog.Snapshot, rel *desc.Relation, borrowed []BorrowedKey) 
 	return keys
 }
 
-func partitionRoot(c catalog.Snapshot, rel *desc.Relation) *desc.Relation {
-	for rel.Bound != nil && len(rel.Parents) > 0 {
-		rel = c.Relation(rel.Parents[0])
-	}
-	return rel
-}
-
 // leadingTo returns a table and those that refer to it at any depth. A partition counts as its root.
 func leadingTo(c catalog.Snapshot, subjects *desc.Relation, borrowed []BorrowedKey) map[types.OID]bool {
 	referrers := map[types.OID][]types.OID{}
 	for o := range c.All(desc.ClassRelation) {
 		for _, k := range owningKeys(c, o.(*desc.Relation), borrowed) {
-			target := partitionRoot(c, c.Relation(k.Target)).OID
-			referrers[target] = append(referrers[target], partitionRoot(c, o.(*desc.Relation)).OID)
+			target := partition.Root(c, c.Relation(k.Target)).OID
+			referrers[target] = append(referrers[target], partition.Root(c, o.(*desc.Relation)).OID)
 		}
 	}
 	found := map[types.OID]bool{}
@@ -204,13 +198,13 @@ func (e *erasedRows) has(t *tableState, r row) (bool, error) {
 		}
 	}
 	for _, g := range e.groups {
-		if g.leading[partitionRoot(e.st.catalog, t.Desc).OID] {
+		if g.leading[partition.Root(e.st.catalog, t.Desc).OID] {
 			if found, err := e.leads(g, t.Desc, r, map[string]bool{}); found || err != nil {
 				return found, err
 			}
 		}
 	}
-	if k, found := e.unfollowed[partitionRoot(e.st.catalog, t.Desc).OID]; found {
+	if k, found := e.unfollowed[partition.Root(e.st.catalog, t.Desc).OID]; found {
 		return false, pgerr.Unsupported("reading these rows of table \"%s\" after an erasure", t.Desc.Name).WithDetail("%s", k.detail())
 	}
 	return false, nil
@@ -250,10 +244,10 @@ func (e *erasedRows) isRecord(records *Records, rel *desc.Relation, r row) (bool
 // leads follows a row's foreign keys. As for the erasure, only the direct ones count if it has any.
 func (e *erasedRows) leads(g *subjectGroup, rel *desc.Relation, r row, seen map[string]bool) (bool, error) {
 	c := e.st.catalog
-	if partitionRoot(c, rel).OID == g.table.OID {
+	if partition.Root(c, rel).OID == g.table.OID {
 		return g.identities[fingerprint(r, positionsOf(rel, primaryColumns(g.table)))], nil
 	}
-	target := func(k desc.ForeignKey) types.OID { return partitionRoot(c, c.Relation(k.Target)).OID }
+	target := func(k desc.ForeignKey) types.OID { return partition.Root(c, c.Relation(k.Target)).OID }
 	keys := slices.DeleteFunc(owningKeys(c, rel, g.borrowed), func(k desc.ForeignKey) bool {
 		return !g.leading[target(k)] || slices.ContainsFunc(k.Columns, func(number int16) bool { return !r[number-1].valid })
 	})

@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/label"
+	"datapunk/catalog/partition"
 	"datapunk/executor/ddl"
 )
 
@@ -25,9 +26,7 @@ func (m *merge) checkProtection(w *tableWriter) error {
 }
 
 func encryptionLabels(c catalog.Snapshot, r *desc.Relation) (labels []string) {
-	for r.Bound != nil {
-		r = c.Relation(r.Parents[0])
-	}
+	r = partition.Root(c, r)
 	for i, column := range r.Columns {
 		if text, found := label.Of(c, "pgsodium", desc.ID{Class: desc.ClassRelation, OID: r.OID, Sub: int16(i + 1)}); found {
 			labels = append(labels, column.Name+" "+text)

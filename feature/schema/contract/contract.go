@@ -13,8 +13,8 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/visible"
 	"datapunk/ext"
-	"datapunk/feature/schema/datacatalog"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/safesql"
 )
@@ -288,7 +288,7 @@ func contractRows(s ext.Session, _ func(string) bool) (rows []ext.Row, err error
 			names = append(names, p.qualified())
 		}
 		rows = append(rows, append(ext.Row{c.name, ext.NullIf(string(d.Version), ""), cmp.Or(d.owner(), found[0].Text(2)),
-			datacatalog.TextArray(c.Consumers), datacatalog.TextArray(names)}, found[0]...))
+			textutil.Array(c.Consumers), textutil.Array(names)}, found[0]...))
 	}
 	return rows, nil
 }

@@ -1,8 +1,6 @@
 package datacatalog
 
 import (
-	"strings"
-
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/label"
@@ -41,15 +39,4 @@ func schemaID(r *desc.Relation) desc.ID { return desc.ID{Class: desc.ClassSchema
 
 func columnID(r *desc.Relation, number int) desc.ID {
 	return desc.ID{Class: desc.ClassRelation, OID: r.OID, Sub: int16(number)}
-}
-
-var arrayEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
-
-// TextArray returns the input text of a text[].
-func TextArray(list []string) string {
-	quoted := make([]string, len(list))
-	for i, element := range list {
-		quoted[i] = `"` + arrayEscapes.Replace(element) + `"`
-	}
-	return "{" + strings.Join(quoted, ",") + "}"
 }

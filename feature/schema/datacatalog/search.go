@@ -15,6 +15,7 @@ import (
 	"datapunk/index/fulltext/analyze"
 	"datapunk/internal/ctype"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/format"
 )
@@ -245,7 +246,7 @@ func search(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 		return cmp.Or(cmp.Compare(b.rank, a.rank), cmp.Compare(a.qualified, b.qualified))
 	})
 	for _, e := range found[:min(limit, len(found))] {
-		rows = append(rows, ext.Row{e.typ, e.qualified, ext.NullIf(e.comment, ""), TextArray(e.label["tags"]), e.owner,
+		rows = append(rows, ext.Row{e.typ, e.qualified, ext.NullIf(e.comment, ""), textutil.Array(e.label["tags"]), e.owner,
 			math.Round(100*e.rank) / 100, ext.NullIf(e.relation, 0)})
 	}
 	return rows, nil

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/textutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -32,7 +33,7 @@ type write struct {
 }
 
 func (w write) sealed() *write {
-	w.digest = sha256.Sum256([]byte(jsonText([]any{w.records, w.view, w.renaming, w.imported})))
+	w.digest = sha256.Sum256([]byte(textutil.JSON([]any{w.records, w.view, w.renaming, w.imported})))
 	return &w
 }
 

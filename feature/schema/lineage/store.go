@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -33,16 +34,11 @@ type recordID [16]byte
 
 func (r record) id() recordID {
 	r.LastRun, r.Names = time.Time{}, nil
-	digest := sha256.Sum256([]byte(jsonText(r)))
+	digest := sha256.Sum256([]byte(textutil.JSON(r)))
 	return recordID(digest[:len(recordID{})])
 }
 
 func (id recordID) String() string { return hex.EncodeToString(id[:]) }
-
-func jsonText(value any) string {
-	text, _ := json.Marshal(value) // plain data
-	return string(text)
-}
 
 func decodeRecord(value []byte) (r record, err error) {
 	if json.Unmarshal(value, &r) != nil || r.Kind > rowsOnly {
@@ -123,7 +119,7 @@ func (x tableStore) load() ([]record, error) {
 
 // outOf returns the records whose sources are among some relations.
 func (x tableStore) outOf(relations []types.OID) ([]record, error) {
-	return decodeRows(x.s.System("SELECT edge FROM datapunk_lineage.edges WHERE source IN (SELECT json_array_elements_text($1::json)::oid)", jsonText(relations)))
+	return decodeRows(x.s.System("SELECT edge FROM datapunk_lineage.edges WHERE source IN (SELECT json_array_elements_text($1::json)::oid)", textutil.JSON(relations)))
 }
 
 func decodeRows(rows []ext.Row, err error) ([]record, error) {
@@ -146,9 +142,9 @@ func rowsOf(list []record) string {
 	var rows []map[string]any
 	for _, r := range list {
 		rows = append(rows, map[string]any{"id": r.id().String(), "source": r.From.OID, "target": r.To.OID,
-			"last_run": r.LastRun.UTC().Truncate(time.Microsecond), "edge": jsonText(r)})
+			"last_run": r.LastRun.UTC().Truncate(time.Microsecond), "edge": textutil.JSON(r)})
 	}
-	return jsonText(rows)
+	return textutil.JSON(rows)
 }
 
 // insert adds new records without reading the table, which could make a serializable transaction fail.
@@ -178,7 +174,7 @@ func (x tableStore) delete(list []record) error {
 		for _, r := range part {
 			ids = append(ids, r.id().String())
 		}
-		if _, err := x.s.System("DELETE FROM datapunk_lineage.edges WHERE id IN (SELECT json_array_elements_text($1::json))", jsonText(ids)); err != nil {
+		if _, err := x.s.System("DELETE FROM datapunk_lineage.edges WHERE id IN (SELECT json_array_elements_text($1::json))", textutil.JSON(ids)); err != nil {
 			return err
 		}
 	}
@@ -221,11 +217,11 @@ func prune(s ext.Session, to store, keep int, awaited func() map[types.OID]bool)
 func replaceRecords(loaded map[store][]record, to store, wanted []record) error {
 	missing := map[string]bool{}
 	for _, r := range wanted {
-		missing[jsonText(r)] = true
+		missing[textutil.JSON(r)] = true
 	}
 	for place, list := range loaded {
 		obsolete := slices.DeleteFunc(list, func(r record) bool {
-			text := jsonText(r)
+			text := textutil.JSON(r)
 			stays := place == to && missing[text]
 			if stays {
 				delete(missing, text)
@@ -236,7 +232,7 @@ func replaceRecords(loaded map[store][]record, to store, wanted []record) error 
 			return err
 		}
 	}
-	return to.put(slices.DeleteFunc(wanted, func(r record) bool { return !missing[jsonText(r)] }))
+	return to.put(slices.DeleteFunc(wanted, func(r record) bool { return !missing[textutil.JSON(r)] }))
 }
 
 func forget(s ext.Session, args ext.Row) (any, error) {

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/visible"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 var objectKinds = []ext.ObjectKind{{Name: "edge of lineage", Internal: true, NoReset: true, Root: ext.ObjectTable{Name: "datapunk_lineage.edges"},
@@ -67,7 +68,7 @@ func exportRecords(x ext.ObjectExport) (rows []ext.Record, err error) {
 		if x.Dump {
 			e.To.OID, e.From.OID = 0, 0
 		}
-		rows = append(rows, ext.Record{"edge": jsonText(e)})
+		rows = append(rows, ext.Record{"edge": textutil.JSON(e)})
 	}
 	warnLeftOut(x.Session, hidden, "the current role may not see")
 	return rows, nil

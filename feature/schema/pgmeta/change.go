@@ -14,28 +14,12 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"datapunk/ext"
+	"datapunk/internal/textutil"
 )
 
 var quote, literal = ext.QuoteName, ext.QuoteLiteral
 
 func qualified(schema, name string) string { return quote(schema) + "." + quote(name) }
-
-// joined converts the items of a list, and separates them by commas.
-func joined[T any](list []T, text func(T) string) string {
-	parts := make([]string, len(list))
-	for i, x := range list {
-		parts[i] = text(x)
-	}
-	return strings.Join(parts, ", ")
-}
-
-// when returns text if a condition holds.
-func when(condition bool, text string) string {
-	if condition {
-		return text
-	}
-	return ""
-}
 
 // object is a JSON object.
 type object map[string]json.RawMessage
@@ -123,12 +107,12 @@ func (c *change) oneOf(key, value string, allowed ...string) string {
 // choose returns one of two texts for a boolean field, and nothing without it.
 func (c *change) choose(key, ifTrue, ifFalse string) string {
 	value, given := field[bool](c, key)
-	return when(given && value, ifTrue) + when(given && !value, ifFalse)
+	return textutil.When(given && value, ifTrue) + textutil.When(given && !value, ifFalse)
 }
 
 // clause returns a field as SQL in parentheses after some keywords, or nothing.
 func (c *change) clause(keywords, key string) string {
-	return when(c.text(key) != "", " "+keywords+" ("+c.text(key)+"\n)")
+	return textutil.When(c.text(key) != "", " "+keywords+" ("+c.text(key)+"\n)")
 }
 
 // alter adds a statement unless its action is empty.
@@ -140,7 +124,7 @@ func (c *change) alter(target, action string) {
 
 // changed returns an action that ends in a name, if the body's differs from the object's.
 func (c *change) changed(old object, key, action string) string {
-	return when(c.text(key) != "" && c.text(key) != old.text(key), action+" "+quote(c.text(key)))
+	return textutil.When(c.text(key) != "" && c.text(key) != old.text(key), action+" "+quote(c.text(key)))
 }
 
 func (c *change) comment(target string) {
@@ -149,7 +133,9 @@ func (c *change) comment(target string) {
 	}
 }
 
-func (c *change) cascade() string { return when(c.URL.Query().Get("cascade") == "true", " CASCADE") }
+func (c *change) cascade() string {
+	return textutil.When(c.URL.Query().Get("cascade") == "true", " CASCADE")
+}
 
 // lookUp returns the first column of a query of the catalogs.
 func (c *change) lookUp(sql string, args ...any) []string {
@@ -197,6 +183,6 @@ func named(schema, name string) string {
 
 func removeNamed(kind string) func(*change, object) {
 	return func(c *change, old object) {
-		c.add("DROP " + kind + " " + quote(old.text("name")) + when(kind != "ROLE", c.cascade()))
+		c.add("DROP " + kind + " " + quote(old.text("name")) + textutil.When(kind != "ROLE", c.cascade()))
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"unicode"
+
+	"datapunk/internal/textutil"
 )
 
 // identifiers makes distinct exported Go names.
@@ -40,7 +42,7 @@ func structTag(name string, omitted bool) string {
 	if !expressible {
 		return strconv.Quote(`json:"-" db:` + strconv.Quote(name))
 	}
-	return "`json:\"" + name + when(name == "-" || omitted, ",") + when(omitted, "omitempty") + "\"`"
+	return "`json:\"" + name + textutil.When(name == "-" || omitted, ",") + textutil.When(omitted, "omitempty") + "\"`"
 }
 
 type golang struct {
@@ -69,7 +71,7 @@ func (g golang) typeName(oid int64, nullable bool) string {
 	case name == "any" || strings.Contains(name, "["):
 		return name
 	}
-	return when(nullable, "*") + name
+	return textutil.When(nullable, "*") + name
 }
 
 // generateGo returns structs for selecting, inserting and updating the rows of each table.

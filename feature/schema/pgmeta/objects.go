@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/sql/parser"
 )
 
@@ -30,7 +31,7 @@ func setClause(name, value string) string {
 	case value == "FROM CURRENT":
 		return " SET " + quote(name) + " FROM CURRENT"
 	case name == "search_path":
-		return " SET search_path TO " + joined(strings.Split(value, ","), func(schema string) string { return literal(strings.Trim(schema, ` "`)) })
+		return " SET search_path TO " + textutil.Commas(strings.Split(value, ","), func(schema string) string { return literal(strings.Trim(schema, ` "`)) })
 	}
 	return " SET " + quote(name) + " TO " + literal(value)
 }
@@ -91,8 +92,8 @@ func (c *change) roleOptions() (options string) {
 	}
 	limit, limited := field[int32](c, "connection_limit")
 	password, hasPassword := field[string](c, "password")
-	return options + when(limited, fmt.Sprint(" CONNECTION LIMIT ", limit)) + when(hasPassword && password != maskedPassword, " PASSWORD "+literal(password)) +
-		when(c.text("valid_until") != "", " VALID UNTIL "+literal(c.text("valid_until")))
+	return options + textutil.When(limited, fmt.Sprint(" CONNECTION LIMIT ", limit)) + textutil.When(hasPassword && password != maskedPassword, " PASSWORD "+literal(password)) +
+		textutil.When(c.text("valid_until") != "", " VALID UNTIL "+literal(c.text("valid_until")))
 }
 
 // maskedPassword is what pg_roles shows, and what a client may therefore send back.
@@ -102,7 +103,7 @@ func createRole(c *change) string {
 	role := "ROLE " + quote(c.name())
 	sql := "CREATE " + role + c.roleOptions()
 	for _, list := range [][2]string{{"member_of", " IN ROLE "}, {"members", " ROLE "}, {"admins", " ADMIN "}} {
-		sql += when(len(c.texts(list[0])) > 0, list[1]+joined(c.texts(list[0]), quote))
+		sql += textutil.When(len(c.texts(list[0])) > 0, list[1]+textutil.Commas(c.texts(list[0]), quote))
 	}
 	c.add(sql)
 	for _, clause := range c.setClauses("config") {
@@ -146,7 +147,7 @@ func publishedTable(name string) string {
 
 func createPublication(c *change) string {
 	tables, given := field[[]string](c, "tables")
-	c.add("CREATE PUBLICATION " + quote(c.name()) + when(!given, " FOR ALL TABLES") + when(len(tables) > 0, " FOR TABLE "+joined(tables, publishedTable)) +
+	c.add("CREATE PUBLICATION " + quote(c.name()) + textutil.When(!given, " FOR ALL TABLES") + textutil.When(len(tables) > 0, " FOR TABLE "+textutil.Commas(tables, publishedTable)) +
 		" WITH " + c.publishOption(nil))
 	return "name = " + literal(c.name())
 }
@@ -157,7 +158,7 @@ func updatePublication(c *change, old object) {
 	case c.body["tables"] != nil && given == (old.text("tables") == ""):
 		c.fail(pgerr.Unsupported("changing whether a publication is for all tables").WithHint("Delete it, and create another."))
 	case len(tables) > 0:
-		c.alter(publication, "SET TABLE "+joined(tables, publishedTable))
+		c.alter(publication, "SET TABLE "+textutil.Commas(tables, publishedTable))
 	case given:
 		for _, table := range c.lookUp("SELECT prrelid::regclass::text FROM pg_publication_rel WHERE prpubid = $1::text::oid", old.text("id")) {
 			c.alter(publication, "DROP TABLE ONLY "+table)
@@ -175,6 +176,6 @@ func createExtension(c *change) string {
 
 func updateExtension(c *change, old object) {
 	extension, version := "EXTENSION "+quote(old.text("name")), c.changed(nil, "version", " TO")
-	c.alter(extension, when(c.flag("update") || version != "", "UPDATE"+version))
+	c.alter(extension, textutil.When(c.flag("update") || version != "", "UPDATE"+version))
 	c.alter(extension, c.changed(old, "schema", "SET SCHEMA"))
 }

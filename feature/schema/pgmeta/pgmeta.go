@@ -20,6 +20,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 func init() {
@@ -180,7 +181,7 @@ func (q *request) one(query, condition string) (json.RawMessage, error) {
 // schemaFilter returns the condition that the request's parameters put on a column with a schema's name.
 func (q *request) schemaFilter(column string) string {
 	parameters, condition := q.URL.Query(), "true"
-	list := func(name string) string { return joined(strings.Split(parameters.Get(name), ","), literal) }
+	list := func(name string) string { return textutil.Commas(strings.Split(parameters.Get(name), ","), literal) }
 	if parameters.Get("included_schemas") != "" {
 		condition = column + " IN (" + list("included_schemas") + ")"
 	} else if parameters.Get("include_system_schemas") != "true" {
@@ -214,9 +215,9 @@ func (r *resource) list(q *request) (any, error) {
 	query := strings.Replace(r.selection(withColumns), "$filter", condition, 1)
 	switch r.path {
 	case "roles":
-		condition += when(parameters.Get("include_default_roles") != "true", " AND name NOT LIKE 'pg!_%' ESCAPE '!'")
+		condition += textutil.When(parameters.Get("include_default_roles") != "true", " AND name NOT LIKE 'pg!_%' ESCAPE '!'")
 	case "types":
-		condition += when(parameters.Get("include_array_types") != "true", " AND id NOT IN (SELECT typarray::bigint FROM pg_type)")
+		condition += textutil.When(parameters.Get("include_array_types") != "true", " AND id NOT IN (SELECT typarray::bigint FROM pg_type)")
 	case "columns":
 		order = "table_id, ordinal_position"
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/sql/parser"
 )
 
@@ -81,7 +82,7 @@ func (q *queryResult) read(result *pgconn.ResultReader) error {
 	for size := 0; result.NextRow(); {
 		row := []byte{'{'}
 		for i, f := range result.FieldDescriptions() {
-			row = append(row, when(i > 0, ",")+jsonString(f.Name)+":"+jsonValue(f.DataTypeOID, result.Values()[i])...)
+			row = append(row, textutil.When(i > 0, ",")+textutil.JSON(f.Name)+":"+jsonValue(f.DataTypeOID, result.Values()[i])...)
 		}
 		if rows, size = append(rows, append(row, '}')), size+len(row)+32; size > q.maxBytes {
 			return pgerr.Newf(pgerr.ProgramLimitExceeded, "the result exceeds %s", maxResultSetting).WithHint("POST /sql streams results of any size.")
@@ -92,11 +93,6 @@ func (q *queryResult) read(result *pgconn.ResultReader) error {
 	}
 	_, err := result.Close()
 	return err
-}
-
-func jsonString(text string) string {
-	quoted, _ := json.Marshal(text) // a string cannot fail
-	return string(quoted)
 }
 
 // elementTypes are those of the arrays that become JSON arrays.
@@ -124,12 +120,12 @@ func jsonValue(oid uint32, text []byte) string {
 	}
 	var array pgtype.Array[*string]
 	if element, ok := elementTypes[oid]; ok && pgtype.NewMap().Scan(pgtype.TextArrayOID, pgtype.TextFormatCode, text, &array) == nil && len(array.Dims) <= 1 {
-		return "[" + joined(array.Elements, func(e *string) string {
+		return "[" + textutil.Commas(array.Elements, func(e *string) string {
 			if e == nil {
 				return "null"
 			}
 			return jsonValue(element, []byte(*e))
 		}) + "]"
 	}
-	return jsonString(string(text))
+	return textutil.JSON(string(text))
 }

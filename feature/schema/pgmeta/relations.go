@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"regexp"
 	"strings"
+
+	"datapunk/internal/textutil"
 )
 
 // Changes of tables and their parts.
@@ -24,7 +26,7 @@ func updateTable(c *change, old object) {
 		for _, name := range c.lookUp("SELECT conname::text FROM pg_constraint WHERE conrelid = $1::text::oid AND contype = 'p'", old.text("id")) {
 			c.alter(table, "DROP CONSTRAINT "+quote(name))
 		}
-		c.alter(table, when(len(key) > 0, "ADD PRIMARY KEY ("+joined(key, func(o object) string { return quote(o.text("name")) })+")"))
+		c.alter(table, textutil.When(len(key) > 0, "ADD PRIMARY KEY ("+textutil.Commas(key, func(o object) string { return quote(o.text("name")) })+")"))
 	}
 	if identity := c.keyword("replica_identity", "", "DEFAULT", "FULL", "NOTHING", "INDEX"); identity == "INDEX" {
 		c.alter(table, "REPLICA IDENTITY USING INDEX "+quote(c.required("replica_identity_index")))
@@ -47,7 +49,7 @@ func tableOf(part object) string { return qualified(part.text("schema"), part.te
 func (c *change) columnType() string {
 	element, isArray := strings.CutSuffix(c.required("type"), "[]")
 	if len(c.lookUp("SELECT '' FROM pg_type WHERE typname::text = $1 AND typnamespace <> 'pg_catalog'::regnamespace", element)) > 0 {
-		return quote(element) + when(isArray, "[]")
+		return quote(element) + textutil.When(isArray, "[]")
 	}
 	return c.text("type") + "\n"
 }
@@ -73,7 +75,7 @@ func (c *change) castType(typ string) string {
 func (c *change) columnDefault() string {
 	format := c.keyword("default_value_format", "LITERAL", "EXPRESSION")
 	if _, given := field[json.RawMessage](c, "default_value"); !given {
-		return when(c.body["default_value"] != nil, "NULL")
+		return textutil.When(c.body["default_value"] != nil, "NULL")
 	} else if format == "EXPRESSION" {
 		return "(" + c.body.text("default_value") + "\n)"
 	}
@@ -92,8 +94,8 @@ func createColumn(c *change) string {
 		return ""
 	}
 	deflt := c.columnDefault()
-	c.alter("TABLE "+tables[0], "ADD "+quote(c.name())+" "+c.columnType()+when(deflt != "", " DEFAULT "+deflt)+
-		when(c.flag("is_identity"), " "+c.generation()+" AS IDENTITY")+c.choose("is_nullable", " NULL", " NOT NULL")+
+	c.alter("TABLE "+tables[0], "ADD "+quote(c.name())+" "+c.columnType()+textutil.When(deflt != "", " DEFAULT "+deflt)+
+		textutil.When(c.flag("is_identity"), " "+c.generation()+" AS IDENTITY")+c.choose("is_nullable", " NULL", " NOT NULL")+
 		c.choose("is_primary_key", " PRIMARY KEY", "")+c.choose("is_unique", " UNIQUE", "")+c.clause("CHECK", "check"))
 	c.comment("COLUMN " + tables[0] + "." + quote(c.name()))
 	return "table_id = " + literal(c.body.text("table_id")) + " AND name = " + literal(c.name())
@@ -110,7 +112,7 @@ func updateColumn(c *change, old object) {
 	}
 	identity, given := field[bool](c, "is_identity")
 	wasIdentity := old.text("is_identity") == "true"
-	c.alter(column, when(given && !identity, "DROP IDENTITY IF EXISTS"))
+	c.alter(column, textutil.When(given && !identity, "DROP IDENTITY IF EXISTS"))
 	c.alter(column, c.choose("drop_default", "DROP DEFAULT", ""))
 	if c.text("check"); c.body["check"] != nil {
 		dropConstraints("c")
@@ -163,7 +165,7 @@ func createTrigger(c *change) string {
 	}
 	c.add("CREATE TRIGGER " + name + " " + c.oneOf("activation", c.text("activation"), "BEFORE", "AFTER", "INSTEAD OF") + " " + strings.Join(events, " OR ") +
 		" ON " + table + " FOR EACH " + c.keyword("orientation", "STATEMENT", "ROW") + c.clause("WHEN", "condition") +
-		" EXECUTE FUNCTION " + qualified(c.schema("function_schema"), c.required("function_name")) + "(" + joined(c.texts("function_args"), literal) + ")")
+		" EXECUTE FUNCTION " + qualified(c.schema("function_schema"), c.required("function_name")) + "(" + textutil.Commas(c.texts("function_args"), literal) + ")")
 	return condition
 }
 
@@ -185,7 +187,7 @@ func grantee(name string) string {
 
 func (c *change) policyClauses() string {
 	roles, given := field[[]string](c, "roles")
-	return when(given, " TO "+joined(roles, grantee)) + c.clause("USING", "definition") + c.clause("WITH CHECK", "check")
+	return textutil.When(given, " TO "+textutil.Commas(roles, grantee)) + c.clause("USING", "definition") + c.clause("WITH CHECK", "check")
 }
 
 func createPolicy(c *change) string {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"datapunk/internal/textutil"
 )
 
 // The type Database has the shape that supabase-js expects.
@@ -35,7 +37,7 @@ func key(name string) string {
 	case plainKey.MatchString(name):
 		return name
 	}
-	return jsonString(name)
+	return textutil.JSON(name)
 }
 
 // block returns members in braces, one on each line.
@@ -54,14 +56,14 @@ func blockOf[T any](list []T, member func(T) string) string {
 	return block(members...)
 }
 
-func stringList(list []string) string { return "[" + joined(list, jsonString) + "]" }
+func stringList(list []string) string { return "[" + textutil.Commas(list, func(label string) string { return textutil.JSON(label) }) + "]" }
 
 func enumUnion(t *typeModel) string {
 	var labels []string
 	for _, label := range t.Labels {
-		labels = append(labels, jsonString(label))
+		labels = append(labels, textutil.JSON(label))
 	}
-	return strings.Join(labels, " | ") + when(labels == nil, "never")
+	return strings.Join(labels, " | ") + textutil.When(labels == nil, "never")
 }
 
 type typeScript struct {
@@ -72,7 +74,7 @@ type typeScript struct {
 func (g typeScript) typeName(oid int64) string {
 	t := g.resolve(oid)
 	path := func(kind string) string {
-		return "Database[" + jsonString(t.Schema) + `]["` + kind + `"][` + jsonString(t.Name) + "]"
+		return "Database[" + textutil.JSON(t.Schema) + `]["` + kind + `"][` + textutil.JSON(t.Name) + "]"
 	}
 	switch {
 	case t.Element != 0:
@@ -103,7 +105,7 @@ func (g typeScript) row(r *relationModel, use string) string {
 			continue
 		}
 		optional := use == "Update" || use == "Insert" && (c.Nullable || c.HasDefault)
-		members = append(members, key(c.Name)+when(optional, "?")+": "+g.typeName(c.Type)+when(c.Nullable, " | null"))
+		members = append(members, key(c.Name)+textutil.When(optional, "?")+": "+g.typeName(c.Type)+textutil.When(c.Nullable, " | null"))
 	}
 	return block(members...)
 }
@@ -115,8 +117,8 @@ func (g typeScript) relation(r *relationModel) string {
 	}
 	var keys []string
 	for _, k := range r.Keys {
-		fields := []string{"foreignKeyName: " + jsonString(k.Name), "columns: " + stringList(k.Columns),
-			"referencedRelation: " + jsonString(k.Target), "referencedColumns: " + stringList(k.TargetColumns)}
+		fields := []string{"foreignKeyName: " + textutil.JSON(k.Name), "columns: " + stringList(k.Columns),
+			"referencedRelation: " + textutil.JSON(k.Target), "referencedColumns: " + stringList(k.TargetColumns)}
 		if g.oneToOne {
 			fields = append(fields, "isOneToOne: "+strconv.FormatBool(k.OneToOne))
 		}
@@ -130,10 +132,10 @@ func (g typeScript) signature(f *functionModel) string {
 	var in, out, names []string
 	for i, a := range f.Args {
 		if a.Mode != "out" && a.Mode != "table" {
-			in, names = append(in, key(a.Name)+when(a.HasDefault, "?")+": "+g.typeName(a.Type)), append(names, a.Name)
+			in, names = append(in, key(a.Name)+textutil.When(a.HasDefault, "?")+": "+g.typeName(a.Type)), append(names, a.Name)
 		}
 		if a.Mode != "in" && a.Mode != "variadic" {
-			out = append(out, key(a.Name+when(a.Name == "", "column"+strconv.Itoa(i+1)))+": "+g.typeName(a.Type))
+			out = append(out, key(a.Name+textutil.When(a.Name == "", "column"+strconv.Itoa(i+1)))+": "+g.typeName(a.Type))
 		}
 	}
 	if len(names) > 1 && slices.Contains(names, "") {
@@ -148,7 +150,7 @@ func (g typeScript) signature(f *functionModel) string {
 	} else if f.ReturnsSet && strings.Contains(returns, " | ") {
 		returns = "(" + returns + ")"
 	}
-	return block("Args: "+args, "Returns: "+returns+when(f.ReturnsSet, "[]"))
+	return block("Args: "+args, "Returns: "+returns+textutil.When(f.ReturnsSet, "[]"))
 }
 
 // functions gives each name the union of its overloads.
@@ -171,14 +173,14 @@ func generateTypeScript(m *model, oneToOne bool, postgrestVersion string) string
 	g := typeScript{m, oneToOne}
 	var schemas []string
 	if postgrestVersion != "" {
-		schemas = append(schemas, "__InternalSupabase: "+block("PostgrestVersion: "+jsonString(postgrestVersion)))
+		schemas = append(schemas, "__InternalSupabase: "+block("PostgrestVersion: "+textutil.JSON(postgrestVersion)))
 	}
 	var constants strings.Builder
 	for _, s := range m.schemas {
 		schemas = append(schemas, key(s.Name)+": "+block("Tables: "+blockOf(s.tables, g.relation), "Views: "+blockOf(s.views, g.relation),
 			"Functions: "+g.functions(s.functions), "Enums: "+blockOf(s.enums, func(t *typeModel) string { return key(t.Name) + ": " + enumUnion(t) }),
 			"CompositeTypes: "+blockOf(s.composites, func(r *relationModel) string { return key(r.Name) + ": " + g.row(r, "Row") })))
-		constants.WriteString("  " + key(s.Name) + ": { Enums: {" + joined(s.enums, func(t *typeModel) string { return key(t.Name) + ": " + stringList(t.Labels) }) + "} },\n")
+		constants.WriteString("  " + key(s.Name) + ": { Enums: {" + textutil.Commas(s.enums, func(t *typeModel) string { return key(t.Name) + ": " + stringList(t.Labels) }) + "} },\n")
 	}
 	return "export type Json = string | number | boolean | null | { [key: string]: Json | undefined } | Json[]\n\nexport type Database = " + block(schemas...) + "\n" +
 		typeScriptHelpers + "\nexport const Constants = {\n" + constants.String() + "} as const\n"

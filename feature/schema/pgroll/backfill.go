@@ -10,6 +10,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 // jobLock is the key of the advisory lock that the job of migration $1 holds while it runs.
@@ -33,7 +34,7 @@ func (m *migration) advance(r *runner) {
 // fillBatch has the triggers fill the next range of keys. Rows that were written since start are filled already. The engine
 // knows this UPDATE by its SET clause, and applies none of the table's own triggers and rules.
 func (m *migration) fillBatch(r *runner, s step) {
-	key := joined(s.Key, quote)
+	key := textutil.Commas(s.Key, quote)
 	bound := func(operator string, values []string) string {
 		if values == nil {
 			return "true"
@@ -46,7 +47,7 @@ func (m *migration) fillBatch(r *runner, s step) {
 	}
 	var end []string
 	for _, row := range r.query(fmt.Sprintf("SELECT %s FROM (SELECT %s FROM %s WHERE %s ORDER BY %[2]s OFFSET %[5]d LIMIT 1) last",
-		joined(s.Key, func(name string) string { return quote(name) + "::pg_catalog.text" }), key, s.Table, bound(">", m.lastKey), m.plan.BatchSize-1)) {
+		textutil.Commas(s.Key, func(name string) string { return quote(name) + "::pg_catalog.text" }), key, s.Table, bound(">", m.lastKey), m.plan.BatchSize-1)) {
 		for i := range row {
 			end = append(end, row.Text(i))
 		}
@@ -76,7 +77,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 		for _, m := range list {
 			owner, exists := s.Env().Names.RoleName(m.owner)
 			jobs = append(jobs, ext.Job{ID: m.id, Name: m.versionSchema, Owner: owner, Schedule: ext.Continuous, Overlap: ext.OverlapSkip,
-				Paused:  cmp.Or(when(!exists, "the migration has lost its owner"), when(m.isPaused(here), "the migration is part of a copy of its database")),
+				Paused:  cmp.Or(textutil.When(!exists, "the migration has lost its owner"), textutil.When(m.isPaused(here), "the migration is part of a copy of its database")),
 				Stalled: !exists || m.isPaused(here),
 				Run: func(ctx context.Context, run ext.JobRun) (string, error) {
 					err := runJob(ctx, h, ext.Login{Database: database, Role: owner, Application: "pgroll " + m.name}, m.id, run)

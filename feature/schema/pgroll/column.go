@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/mask"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 // Operations on columns.
@@ -27,7 +28,7 @@ func (o *addColumn) start(p *planner) {
 	if up != "" && d.Generated != nil {
 		p.fail(invalid("generated column \"%s\" cannot have up", d.Name))
 	}
-	c := p.addPhysical(t, d.Name, p.typeName(d.Type)+when(up == "", clause))
+	c := p.addPhysical(t, d.Name, p.typeName(d.Type)+textutil.When(up == "", clause))
 	if notNull && up == "" && c.deflt == "" && !c.identity && !t.created {
 		p.fail(invalid("column \"%s\" is not nullable, so it needs up or a default", d.Name))
 	}
@@ -150,7 +151,7 @@ func (p *planner) shadow(t *table, changes ...shadowing) {
 			t.all = append(t.all, old)
 			downs = append(downs, func() { t.downs = append(t.downs, p.assignment(t, old, down, t.columns)) })
 			if !change.deflt.present {
-				p.withhold(t, c, when(c.deflt != "", cast(c.deflt, when(change.typ != "", c.bareType))))
+				p.withhold(t, c, textutil.When(c.deflt != "", cast(c.deflt, textutil.When(change.typ != "", c.bareType))))
 			}
 		}
 		p.addUp(t, p.assignment(t, c, up, before))

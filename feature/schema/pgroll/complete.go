@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -48,7 +49,7 @@ func runSwaps(r *runner, swaps []swap) {
 		for _, view := range moved[i].views {
 			redefine(r, view)
 		}
-		r.exec("ALTER TABLE " + w.Table + " " + joined(w.Columns, func(c swappedPair) string { return "DROP " + quote(c.Shadow) }))
+		r.exec("ALTER TABLE " + w.Table + " " + textutil.Commas(w.Columns, func(c swappedPair) string { return "DROP " + quote(c.Shadow) }))
 		r.exec(moved[i].restore...)
 	}
 	for _, d := range moved {
@@ -105,7 +106,7 @@ func loadShadowDependents(r *runner, swaps []swap) []shadowDependents {
 		}
 		for i, w := range swaps {
 			names, _ := w.names()
-			for _, row := range r.catalog(viewDefinitions, w.Table, jsonText(names)) {
+			for _, row := range r.catalog(viewDefinitions, w.Table, textutil.JSON(names)) {
 				list[i].views = append(list[i].views, definition{deparsed(row, 0), row.Int(1)})
 			}
 			for _, d := range loadDependents(r, w.Table, names) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/types/safesql"
 )
 
@@ -34,16 +35,16 @@ func (p *planner) referenced(k constraintDefinition) target {
 func (p *planner) constraintClause(k constraintDefinition, columns columnList, to target) string {
 	clause, key := "CONSTRAINT "+p.name("a constraint", k.Name)+" ", "("+p.physicalNames(columns, k.Columns)+")"
 	parameters := k.IndexParameters
-	index := when(parameters.IncludeColumns != nil, " INCLUDE ("+p.physicalNames(columns, parameters.IncludeColumns)+")") +
-		when(parameters.StorageParameters != "", " WITH ("+safesql.Unchecked(parameters.StorageParameters).String()+")") +
-		when(parameters.Tablespace != "", " USING INDEX TABLESPACE "+quote(parameters.Tablespace))
+	index := textutil.When(parameters.IncludeColumns != nil, " INCLUDE ("+p.physicalNames(columns, parameters.IncludeColumns)+")") +
+		textutil.When(parameters.StorageParameters != "", " WITH ("+safesql.Unchecked(parameters.StorageParameters).String()+")") +
+		textutil.When(parameters.Tablespace != "", " USING INDEX TABLESPACE "+quote(parameters.Tablespace))
 	switch ref := k.References; {
 	case k.Type == "unique":
-		clause += "UNIQUE " + when(k.NullsNotDistinct, "NULLS NOT DISTINCT ") + key + index
+		clause += "UNIQUE " + textutil.When(k.NullsNotDistinct, "NULLS NOT DISTINCT ") + key + index
 	case k.Type == "primary_key":
 		clause += "PRIMARY KEY " + key + index
 	case k.Type == "check":
-		clause += "CHECK " + p.expression(k.Check).over(columns) + when(k.NoInherit, " NO INHERIT")
+		clause += "CHECK " + p.expression(k.Check).over(columns) + textutil.When(k.NoInherit, " NO INHERIT")
 	case k.Type == "exclude" && k.Exclude != nil:
 		clause += "EXCLUDE USING " + quote(cmp.Or(k.Exclude.IndexMethod, "btree")) + " (" + safesql.Unchecked(k.Exclude.Elements).String() + ")" + index
 		if k.Exclude.Predicate != "" {
@@ -53,7 +54,7 @@ func (p *planner) constraintClause(k constraintDefinition, columns columnList, t
 		actions := []string{"NO ACTION", "RESTRICT", "CASCADE", "SET NULL", "SET DEFAULT"}
 		clause += "FOREIGN KEY " + key + " REFERENCES " + p.physical(to.table) + " (" + p.physicalNames(to.names, ref.Columns) + ")" +
 			p.keyword(" MATCH ", ref.MatchType, "SIMPLE", "FULL", "PARTIAL") + p.keyword(" ON UPDATE ", ref.OnUpdate, actions...) +
-			p.keyword(" ON DELETE ", ref.OnDelete, actions...) + when(ref.OnDeleteSetColumns != nil, " ("+p.physicalNames(columns, ref.OnDeleteSetColumns)+")")
+			p.keyword(" ON DELETE ", ref.OnDelete, actions...) + textutil.When(ref.OnDeleteSetColumns != nil, " ("+p.physicalNames(columns, ref.OnDeleteSetColumns)+")")
 	default:
 		p.fail(invalid("constraint \"%s\" has an unknown type, or lacks its definition", k.Name))
 	}
@@ -61,7 +62,7 @@ func (p *planner) constraintClause(k constraintDefinition, columns columnList, t
 }
 
 func (d deferral) clause() string {
-	return when(d.Deferrable, " DEFERRABLE") + when(d.InitiallyDeferred, " INITIALLY DEFERRED")
+	return textutil.When(d.Deferrable, " DEFERRABLE") + textutil.When(d.InitiallyDeferred, " INITIALLY DEFERRED")
 }
 
 // addConstraints adds constraints on new columns. They hold for new writes at once, and for the other rows after the backfill.
@@ -109,8 +110,8 @@ func (p *planner) addKey(t *table, k constraintDefinition, name string, columns 
 	p.deferred = append(p.deferred, func() {
 		with := k.IndexParameters
 		p.buildIndex(t, k.Name, "CREATE UNIQUE INDEX "+quote(k.Name)+" ON "+p.physical(t)+" ("+p.physicalNames(columns, k.Columns)+")"+
-			when(with.IncludeColumns != nil, " INCLUDE ("+p.physicalNames(columns, with.IncludeColumns)+")")+when(k.NullsNotDistinct, " NULLS NOT DISTINCT")+
-			when(with.StorageParameters != "", " WITH ("+safesql.Unchecked(with.StorageParameters).String()+")")+when(with.Tablespace != "", " TABLESPACE "+quote(with.Tablespace)))
+			textutil.When(with.IncludeColumns != nil, " INCLUDE ("+p.physicalNames(columns, with.IncludeColumns)+")")+textutil.When(k.NullsNotDistinct, " NULLS NOT DISTINCT")+
+			textutil.When(with.StorageParameters != "", " WITH ("+safesql.Unchecked(with.StorageParameters).String()+")")+textutil.When(with.Tablespace != "", " TABLESPACE "+quote(with.Tablespace)))
 	})
 }
 
@@ -234,14 +235,14 @@ func (o *createIndex) start(p *planner) {
 	p.deferred = append(p.deferred, func() {
 		var keys []string
 		for _, c := range o.Columns {
-			key := quote(p.column(columns, c.Column).physical) + when(c.Collate != "", " COLLATE "+quote(c.Collate))
+			key := quote(p.column(columns, c.Column).physical) + textutil.When(c.Collate != "", " COLLATE "+quote(c.Collate))
 			if c.Opclass != nil {
-				key += " " + strings.ReplaceAll(quote(c.Opclass.Name), ".", `"."`) + when(len(c.Opclass.Params) > 0, " ("+safesql.Unchecked(strings.Join(c.Opclass.Params, ", ")).String()+")")
+				key += " " + strings.ReplaceAll(quote(c.Opclass.Name), ".", `"."`) + textutil.When(len(c.Opclass.Params) > 0, " ("+safesql.Unchecked(strings.Join(c.Opclass.Params, ", ")).String()+")")
 			}
 			keys = append(keys, key+p.keyword(" ", c.Sort, "ASC", "DESC")+p.keyword(" NULLS ", c.Nulls, "FIRST", "LAST"))
 		}
-		sql := "CREATE " + when(o.Unique, "UNIQUE ") + "INDEX " + quote(name) + " ON " + p.physical(t) + when(o.Method != "", " USING "+quote(o.Method)) +
-			" (" + strings.Join(keys, ", ") + ")" + when(o.StorageParameters != "", " WITH ("+safesql.Unchecked(o.StorageParameters).String()+")")
+		sql := "CREATE " + textutil.When(o.Unique, "UNIQUE ") + "INDEX " + quote(name) + " ON " + p.physical(t) + textutil.When(o.Method != "", " USING "+quote(o.Method)) +
+			" (" + strings.Join(keys, ", ") + ")" + textutil.When(o.StorageParameters != "", " WITH ("+safesql.Unchecked(o.StorageParameters).String()+")")
 		if o.Predicate != "" {
 			sql += " WHERE " + p.expression(o.Predicate).over(columns)
 		}

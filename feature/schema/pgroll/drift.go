@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 // withoutGrouping removes what a dump and restore may rearrange in an expression: nested ANDs, and the casts of a list of varchars.
@@ -18,16 +19,16 @@ func (w swap) definitions(r *runner) map[string]string {
 	r.withSettings(func() {
 		for _, c := range loadColumns(r, w.Table) {
 			if slices.Contains(originals, c.name) {
-				found["column "+quote(c.name)] = c.typ + when(c.notNull, " NOT NULL") + " DEFAULT " + withoutGrouping.Replace(c.deflt)
+				found["column "+quote(c.name)] = c.typ + textutil.When(c.notNull, " NOT NULL") + " DEFAULT " + withoutGrouping.Replace(c.deflt)
 			}
 		}
 		for _, d := range loadDependents(r, w.Table, originals) {
 			switch {
 			case d.incoming || !slices.Contains(w.Replaced, d.name):
 			case d.kind == "i":
-				found["index "+quote(d.name)] = withoutGrouping.Replace(d.indexDefinition) + jsonText(d.attributes())
+				found["index "+quote(d.name)] = withoutGrouping.Replace(d.indexDefinition) + textutil.JSON(d.attributes())
 			default:
-				found["constraint "+quote(d.name)] = withoutGrouping.Replace(d.definition) + jsonText(d.attributes())
+				found["constraint "+quote(d.name)] = withoutGrouping.Replace(d.definition) + textutil.JSON(d.attributes())
 			}
 		}
 	}, "TimeZone", "UTC", "bytea_output", "hex", "quote_all_identifiers", "off")

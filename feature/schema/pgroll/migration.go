@@ -15,6 +15,7 @@ import (
 	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/safesql"
 )
@@ -62,7 +63,7 @@ func active(s ext.Session, condition string, args ...any) (list []*migration, er
 
 func (m *migration) save(r *runner) {
 	r.catalog("UPDATE pgroll.migrations SET state = $2, step = $3, last_key = $4::jsonb, rows_backfilled = $5 WHERE id = $1",
-		m.id, m.state, m.step, jsonText(m.lastKey), m.rows)
+		m.id, m.state, m.step, textutil.JSON(m.lastKey), m.rows)
 }
 
 func (m *migration) end(r *runner, state, message string) {
@@ -95,7 +96,7 @@ func start(s ext.Session, args ext.Row) (any, error) {
 			BatchSize: integerSetting(s, "pgroll.batch_size"), BatchDelay: integerSetting(s, "pgroll.batch_delay")}}
 		p.compile(list)
 		m.plan, m.state, m.step, m.lastKey, m.rows = p.plan, backfilling, 0, nil, 0
-		r.catalog("UPDATE pgroll.migrations SET plan = $2::jsonb WHERE id = $1", m.id, jsonText(m.plan))
+		r.catalog("UPDATE pgroll.migrations SET plan = $2::jsonb WHERE id = $1", m.id, textutil.JSON(m.plan))
 		for inline := inBranch(r) || m.isSmall(r); inline && m.state == backfilling && r.err == nil; {
 			m.advance(r)
 		}
@@ -220,7 +221,7 @@ func resume(s ext.Session, args ext.Row) (any, error) {
 			r.fail(pgerr.Unsupported("resuming a migration in a branch").WithHint("Roll it back, and start it again."))
 		}
 		m.plan.Installation = here
-		r.catalog("UPDATE pgroll.migrations SET plan = $2::jsonb WHERE id = $1", m.id, jsonText(m.plan))
+		r.catalog("UPDATE pgroll.migrations SET plan = $2::jsonb WHERE id = $1", m.id, textutil.JSON(m.plan))
 	})
 }
 

@@ -11,6 +11,7 @@ import (
 	_ "datapunk/feature/schema/branch"
 	"datapunk/internal/simulation"
 	"datapunk/internal/testsize"
+	"datapunk/internal/textutil"
 	"datapunk/server/nodetest"
 )
 
@@ -120,7 +121,7 @@ func TestTwoWriters(t *testing.T) {
 					want[id] += cents
 				}
 			}
-			n.Want("SELECT count(*) FROM public.account FULL JOIN json_each_text('"+jsonText(want)+"') ON key::int = id WHERE value::int IS DISTINCT FROM "+cents, "0")
+			n.Want("SELECT count(*) FROM public.account FULL JOIN json_each_text('"+textutil.JSON(want)+"') ON key::int = id WHERE value::int IS DISTINCT FROM "+cents, "0")
 			n.Want("SELECT conname FROM pg_constraint WHERE conrelid = 'account'::regclass ORDER BY 1", "account_cents_check", "account_pkey")
 			n.Want("SELECT count(*) FROM pg_indexes WHERE indexname = 'account_cents_idx'", "1")
 			n.Want(leftovers, "0")

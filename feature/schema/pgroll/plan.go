@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 // plan is what remains to be done after start. It is stored as JSON.
@@ -179,7 +180,7 @@ func (p *planner) column(columns columnList, name string) *column {
 
 // physicalNames lists columns by their physical names.
 func (p *planner) physicalNames(columns columnList, names []string) string {
-	return joined(names, func(name string) string { return quote(p.column(columns, name).physical) })
+	return textutil.Commas(names, func(name string) string { return quote(p.column(columns, name).physical) })
 }
 
 // physical is a table's name until complete, and logical its name at this point of complete.
@@ -269,7 +270,7 @@ func viewStatements(m *migration, tables []*table) (list []string) {
 			continue
 		}
 		view := qualified(m.versionSchema, t.name)
-		columns := joined(t.columns, func(c namedColumn) string { return quote(c.physical) + " AS " + quote(c.name) })
+		columns := textutil.Commas(t.columns, func(c namedColumn) string { return quote(c.physical) + " AS " + quote(c.name) })
 		list = append(list, "CREATE VIEW "+view+" WITH (security_invoker = true) AS SELECT "+columns+" FROM "+qualified(m.schema, t.physical),
 			"GRANT SELECT, INSERT, UPDATE, DELETE ON "+view+" TO PUBLIC")
 		for _, c := range t.columns {

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/sql/mention"
 )
 
@@ -129,7 +130,7 @@ func protectMigrations(s ext.Session, c *ext.DDLCommand) error {
 			if !a.breaks(m, c.Before) {
 				continue
 			}
-			what := when(a.column != "", "column "+quote(a.column)+" of ") + mention.NameOf(c.Before, a.id).String()
+			what := textutil.When(a.column != "", "column "+quote(a.column)+" of ") + mention.NameOf(c.Before, a.id).String()
 			return pgerr.Newf(pgerr.ObjectInUse, "cannot %s %s because migration \"%s\" of schema \"%s\" is active", a.verb, what, m.name, m.schema).
 				WithHint("Complete it, or roll it back.")
 		}

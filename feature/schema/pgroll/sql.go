@@ -25,23 +25,6 @@ var quote, literal = ext.QuoteName, ext.QuoteLiteral
 
 func qualified(schema, name string) string { return quote(schema) + "." + quote(name) }
 
-// joined converts the items of a list, and separates them by commas.
-func joined[T any](list []T, text func(T) string) string {
-	parts := make([]string, len(list))
-	for i, x := range list {
-		parts[i] = text(x)
-	}
-	return strings.Join(parts, ", ")
-}
-
-// when returns text if a condition holds.
-func when(condition bool, text string) string {
-	if condition {
-		return text
-	}
-	return ""
-}
-
 func invalid(format string, args ...any) *pgerr.Error {
 	return pgerr.Newf(pgerr.InvalidParameterValue, format, args...)
 }

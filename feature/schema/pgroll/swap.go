@@ -1,13 +1,13 @@
 package pgroll
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
 
 	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 // swap describes the shadow columns of a table, whose types and values complete gives to the originals.
@@ -70,7 +70,7 @@ type dependent struct {
 }
 
 func loadDependents(r *runner, table string, columns []string) (list []dependent) {
-	for _, d := range r.catalog(constraintsAndIndexes, table, jsonText(columns)) {
+	for _, d := range r.catalog(constraintsAndIndexes, table, textutil.JSON(columns)) {
 		list = append(list, dependent{d.Text(0), d.Text(1), deparsed(d, 2), deparsed(d, 3), d.Text(4), d.Bool(5), d.Bool(6), d.Bool(7), deparsed(d, 8), d.Bool(9), deparsed(d, 10)})
 	}
 	return list
@@ -89,11 +89,6 @@ func (d dependent) attributes() (list []string) {
 		list = append(list, "ALTER TABLE "+d.table+" REPLICA IDENTITY USING INDEX "+quote(d.name))
 	}
 	return list
-}
-
-func jsonText(value any) string {
-	text, _ := json.Marshal(value) // only strings, numbers and lists of them
-	return string(text)
 }
 
 func (w swap) names() (originals, shadows []string) {
@@ -170,7 +165,7 @@ func (p *planner) refuseImmovable(w swap) {
 			UNION ALL SELECT format('generated column %I', g.attname) FROM pg_attribute g JOIN pg_attrdef d ON adrelid = g.attrelid AND adnum = g.attnum
 			WHERE g.attrelid = $1::regclass AND g.attgenerated <> '' AND d.oid IN (SELECT objid FROM dependent WHERE classid = 'pg_attrdef'::regclass)
 			UNION ALL SELECT 'the partition key' FROM pg_partitioned_table JOIN pg_attribute ON attrelid = partrelid AND attnum = ANY (partattrs::int2[])
-			WHERE partrelid = $1::regclass AND attname IN (SELECT json_array_elements_text($2::json))`, w.Table, jsonText(originals)) {
+			WHERE partrelid = $1::regclass AND attname IN (SELECT json_array_elements_text($2::json))`, w.Table, textutil.JSON(originals)) {
 		p.fail(pgerr.Unsupported("migrating a column that %s uses", object))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/sql/parser"
 	"datapunk/types/safesql"
 )
@@ -33,14 +34,14 @@ func (o *createTable) start(p *planner) {
 	constraints := o.Constraints
 	for _, c := range o.Columns {
 		t.columns = append(t.columns, namedColumn{c.Name, &column{physical: c.Name}})
-		elements = append(elements, p.name("a column", c.Name)+" "+p.typeName(c.Type)+p.valueClause(c, nil)+when(!c.Nullable, " NOT NULL")+when(c.Unique, " UNIQUE"))
+		elements = append(elements, p.name("a column", c.Name)+" "+p.typeName(c.Type)+p.valueClause(c, nil)+textutil.When(!c.Nullable, " NOT NULL")+textutil.When(c.Unique, " UNIQUE"))
 		constraints = append(slices.Clip(constraints), columnConstraints(c.Name, c.Check, c.References)...)
 		if c.PK {
 			key = append(key, c.Name)
 		}
 	}
 	if key != nil {
-		elements = append(elements, "PRIMARY KEY ("+joined(key, quote)+")")
+		elements = append(elements, "PRIMARY KEY ("+textutil.Commas(key, quote)+")")
 	}
 	for _, k := range constraints {
 		elements = append(elements, p.constraintClause(k, t.columns, p.referenced(k)))
@@ -90,7 +91,7 @@ func (p *planner) valueClause(c columnDefinition, columns columnList) (clause st
 		clause += " GENERATED ALWAYS AS " + p.expression(g.Expression).over(columns) + " STORED"
 	default:
 		clause += p.keyword(" GENERATED ", cmp.Or(g.Identity.UserSpecifiedValues, "ALWAYS"), "ALWAYS", "BY DEFAULT") + " AS IDENTITY" +
-			when(g.Identity.SequenceOptions != "", " ("+safesql.Unchecked(g.Identity.SequenceOptions).String()+")")
+			textutil.When(g.Identity.SequenceOptions != "", " ("+safesql.Unchecked(g.Identity.SequenceOptions).String()+")")
 	}
 	return clause
 }

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 // Two BEFORE ROW triggers keep the versions of a row in step. Their names make them fire before and after all others, so that the
@@ -74,7 +75,7 @@ func (p *planner) assignment(t *table, target *column, text string, columns colu
 	a.function = p.createFunction("(" + strings.Join(parameters, ", ") + returns + p.settings + " RETURN " + cast(e.over(nil), target.bareType))
 	if a.generated != nil {
 		physical := loadColumns(p.runner, p.physical(t))
-		types := joined(a.inputs, func(name string) string { return p.column(physical, name).parameterType() })
+		types := textutil.Commas(a.inputs, func(name string) string { return p.column(physical, name).parameterType() })
 		a.function = p.createFunction("(" + types + returns + "RETURN " + a.function + "(" + strings.Join(arguments, ", ") + ")")
 	}
 	return a
@@ -82,7 +83,7 @@ func (p *planner) assignment(t *table, target *column, text string, columns colu
 
 // addInputs adds physical columns to the inputs, and returns their parameters.
 func (a *assignment) addInputs(names ...string) string {
-	return joined(names, func(name string) string {
+	return textutil.Commas(names, func(name string) string {
 		a.inputs = append(a.inputs, name)
 		return fmt.Sprint("$", len(a.inputs))
 	})
@@ -104,7 +105,7 @@ func (c *column) parameterType() string {
 }
 
 func fields(row string, columns []string) string {
-	return joined(columns, func(name string) string { return row + "." + quote(name) })
+	return textutil.Commas(columns, func(name string) string { return row + "." + quote(name) })
 }
 
 // image returns an expression that is never null and shows whether some columns have changed, even if their types lack equality.

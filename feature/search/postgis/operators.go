@@ -75,10 +75,7 @@ func (l *library) distanceND() function.Impl {
 		}
 		c.State = nil // the two kernels must not share it
 		err := impl.Eval(c, args, []int32{int32(i)}, out)
-		if at, ok := err.(*vector.RowError); ok {
-			return at.Err
-		}
-		return err
+		return vector.WithoutRow(err)
 	})
 }
 

@@ -4,7 +4,6 @@ package compliance
 
 import (
 	"embed"
-	"encoding/json"
 	"slices"
 	"strings"
 
@@ -97,12 +96,6 @@ func firstRow(s ext.Session, sql string, args ...any) (row ext.Row, err error) {
 	return row, err
 }
 
-// toJSON is for values that always have an encoding.
-func toJSON(value any) string {
-	text, _ := json.Marshal(value)
-	return string(text)
-}
-
 // inRestore reports whether the session is on the temporary node of a restore, which has no jobs, slots or archive.
 func inRestore(s ext.Session) bool { return s.Host() == nil }
 
@@ -129,14 +122,6 @@ func openTable(s ext.Session, regclass string) (*desc.Relation, catalog.Snapshot
 		err = pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a permanent table, or is a partition", r.Name)
 	}
 	return r, c, err
-}
-
-// rootOf returns the root of a partition, and any other table itself.
-func rootOf(c catalog.Snapshot, r *desc.Relation) *desc.Relation {
-	for r.Bound != nil && len(r.Parents) > 0 {
-		r = c.Relation(r.Parents[0])
-	}
-	return r
 }
 
 // withPartitions returns a table, followed by its partitions at all levels.

@@ -9,10 +9,12 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
 	"datapunk/executor/ddl"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -82,7 +84,7 @@ func held(s ext.Session, c catalog.Snapshot, root types.OID, lists [][]string, r
 		if values == nil {
 			return true, nil
 		}
-		d, err := digest(s, toJSON(columns), values, r.i)
+		d, err := digest(s, textutil.JSON(columns), values, r.i)
 		if err != nil {
 			return false, err
 		} else if found, err := heldDigest(s, root, d); found || err != nil {
@@ -164,7 +166,7 @@ func enforceHold(env *function.Env, f *function.Firing) ([]*vector.Vector, error
 	if err != nil {
 		return nil, err
 	}
-	root := rootOf(c, c.Relation(f.Relation)).OID
+	root := partition.Root(c, c.Relation(f.Relation)).OID
 	lists, err := heldColumns(s, root)
 	found := len(lists) > 0
 	if found && f.Old != nil {
@@ -242,7 +244,7 @@ func guardHeldTable(s ext.Session, c *ext.DDLCommand, before *desc.Relation) err
 	if c.After.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
 		return errHeld(c.Tag, before.Name)
 	}
-	root, after := rootOf(c.Before, before).OID, c.After.Relation(before.OID)
+	root, after := partition.Root(c.Before, before).OID, c.After.Relation(before.OID)
 	if lists, err := heldColumns(s, root); len(lists) == 0 {
 		return err
 	}

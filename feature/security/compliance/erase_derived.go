@@ -11,6 +11,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/internal/copies"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/types/safesql"
 )
 
@@ -86,7 +87,7 @@ func (g *graph) eraseRejected(t *table, errorTable *desc.Relation, deleted map[s
 		if l.filter != "true" || !trusted {
 			continue
 		}
-		args := arguments{toJSON(l.columns)}
+		args := arguments{textutil.JSON(l.columns)}
 		args.add(l.values)
 		n, err := rows.Delete(g.s, safesql.Format(`%s AND NOT coalesce(layout ? 'types', false) AND (SELECT jsonb_agg(fields->>k.name ORDER BY k.n)
 			FROM jsonb_array_elements_text($1::jsonb) WITH ORDINALITY k (name, n) HAVING every(fields->>k.name IS NOT NULL)) IN (SELECT jsonb_array_elements($2::jsonb))`, certain), args...)

@@ -10,6 +10,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/schema/branch"
 	"datapunk/index/column"
+	"datapunk/internal/textutil"
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/safesql"
@@ -75,7 +76,7 @@ func (g *graph) rewriteLater(s ext.Session) error {
 	if ready, err := migrated(s); err != nil {
 		return err
 	} else if ready && compressed != nil {
-		if _, err := s.System("INSERT INTO datapunk_compliance.recompressions SELECT value::oid FROM json_array_elements_text($1::json)", toJSON(compressed)); err != nil {
+		if _, err := s.System("INSERT INTO datapunk_compliance.recompressions SELECT value::oid FROM json_array_elements_text($1::json)", textutil.JSON(compressed)); err != nil {
 			return err
 		}
 		queued = true
@@ -83,7 +84,7 @@ func (g *graph) rewriteLater(s ext.Session) error {
 	published, err := ext.Installed(s, "datapunk_iceberg")
 	if published {
 		_, err = s.System(`UPDATE datapunk_iceberg.tables SET state = (state::jsonb || '{"erased": true}')::json
-			WHERE source::oid IN (SELECT value::oid FROM json_array_elements_text($1::json))`, toJSON(all))
+			WHERE source::oid IN (SELECT value::oid FROM json_array_elements_text($1::json))`, textutil.JSON(all))
 	}
 	if (queued || published) && !inRestore(s) {
 		s.OnCommit(s.Host().Jobs().Reload)

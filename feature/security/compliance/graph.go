@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/feature/schema/branch"
@@ -119,7 +120,7 @@ func (g *graph) withCopies() (list []*desc.Relation) {
 }
 
 func (g *graph) table(r *desc.Relation) *table {
-	r = rootOf(g.catalog, r)
+	r = partition.Root(g.catalog, r)
 	at := slices.IndexFunc(g.tables, func(t *table) bool { return t.OID == r.OID })
 	if at < 0 {
 		at, g.tables = len(g.tables), append(g.tables, &table{Relation: r, name: ext.QualifiedName(g.catalog, r), scan: scanOf(g.catalog, r)})

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -70,7 +71,7 @@ func placeHold(s ext.Session, args ext.Row) (any, error) {
 	if err := refuseInheritance(r); err != nil {
 		return nil, err
 	}
-	whole, err := digest(s, toJSON([]string{}), nil, 0)
+	whole, err := digest(s, textutil.JSON([]string{}), nil, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +123,7 @@ func holdSubject(s ext.Session, hold int64, regclass, key string) error {
 
 // digests reads the values from the rows themselves, since equal keys can be spelled differently.
 func (g *graph) digests(l *link) (digests [][]byte, err error) {
-	args, columns, seen := g.arguments(), toJSON(l.columns), map[string]bool{}
+	args, columns, seen := g.arguments(), textutil.JSON(l.columns), map[string]bool{}
 	sql := "SELECT " + strings.Join(each(l.columns, ext.QuoteName), ", ") + " FROM " + l.child.scan + " t WHERE " +
 		g.matches(l, "t", args.add(l.values)) + " AND " + l.filter
 	_, err = g.s.Run(ext.Query{SQL: sql, Args: *args, Batches: func(b *vector.Batch) error {
@@ -142,7 +143,7 @@ func (g *graph) digests(l *link) (digests [][]byte, err error) {
 func holdKeys(s ext.Session, hold int64, r *desc.Relation, columns []string, digests [][]byte) error {
 	_, err := s.System(`WITH c AS (INSERT INTO datapunk_compliance.held_columns VALUES ($1::oid, $2) ON CONFLICT DO NOTHING)
 		INSERT INTO datapunk_compliance.held_keys SELECT $1::oid, decode(value, 'base64'), $3 FROM json_array_elements_text($4::json) ON CONFLICT DO NOTHING`,
-		r.OID, toJSON(columns), hold, toJSON(digests))
+		r.OID, textutil.JSON(columns), hold, textutil.JSON(digests))
 	if err != nil {
 		return err
 	}

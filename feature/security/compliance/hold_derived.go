@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/feature/internal/copies"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -103,13 +104,13 @@ func guardRetained(s ext.Session, c *ext.DDLCommand, view *desc.Relation) error 
 
 // holdErrorTable puts an error table under the holds of its targets that cover all rows.
 func holdErrorTable(s ext.Session, c catalog.Snapshot, r *desc.Relation) error {
-	whole, err := digest(s, toJSON([]string{}), nil, 0)
+	whole, err := digest(s, textutil.JSON([]string{}), nil, 0)
 	for _, e := range derived.Sources(c, r) {
 		if err != nil || e.From == nil || r.Persistence == desc.Temp {
 			continue
 		}
 		var holds []ext.Row
-		holds, err = s.System("SELECT hold FROM datapunk_compliance.held_keys WHERE relation = $1::oid::regclass AND digest = $2", rootOf(c, e.From).OID, whole)
+		holds, err = s.System("SELECT hold FROM datapunk_compliance.held_keys WHERE relation = $1::oid::regclass AND digest = $2", partition.Root(c, e.From).OID, whole)
 		for i := 0; i < len(holds) && err == nil; i++ {
 			err = holdKeys(s, holds[i].Int(0), r, []string{}, [][]byte{whole})
 		}

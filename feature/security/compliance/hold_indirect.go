@@ -7,8 +7,10 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/format"
@@ -25,7 +27,7 @@ var coverDigest = []byte("cover")
 func subjectTables(s ext.Session, c catalog.Snapshot) (list []*desc.Relation, _ error) {
 	rows, err := stored(s, "SELECT relation::oid, columns FROM datapunk_compliance.held_columns WHERE columns <> '[]'")
 	for _, row := range rows {
-		if r := c.Relation(types.OID(row.Int(0))); r != nil && r.Bound == nil && row.Text(1) == toJSON(primaryColumns(r)) {
+		if r := c.Relation(types.OID(row.Int(0))); r != nil && r.Bound == nil && row.Text(1) == textutil.JSON(primaryColumns(r)) {
 			list = append(list, r)
 		}
 	}
@@ -95,7 +97,7 @@ func followForeignKeys(s ext.Session, c *ext.DDLCommand, oid types.OID) error {
 		if err != nil {
 			return err
 		}
-		root := rootOf(c.Before, before)
+		root := partition.Root(c.Before, before)
 		if slices.ContainsFunc(tables, func(subjects *desc.Relation) bool {
 			return subjects != root && leadsTo(c.Before, root, subjects, map[types.OID]bool{})
 		}) {
@@ -115,7 +117,7 @@ func leadsTo(c catalog.Snapshot, from, to *desc.Relation, seen map[types.OID]boo
 	}
 	seen[from.OID] = true
 	return slices.ContainsFunc(withPartitions(c, from), func(r *desc.Relation) bool {
-		return slices.ContainsFunc(r.ForeignKeys, func(k desc.ForeignKey) bool { return leadsTo(c, rootOf(c, c.Relation(k.Target)), to, seen) })
+		return slices.ContainsFunc(r.ForeignKeys, func(k desc.ForeignKey) bool { return leadsTo(c, partition.Root(c, c.Relation(k.Target)), to, seen) })
 	})
 }
 
@@ -202,7 +204,7 @@ func (g *graph) leadsToHeld(s ext.Session, t *table, r namedRow) (found bool, er
 				queue = append(queue, g.referencesOf(s, ref.parent, parent)...)
 				return nil
 			}
-			d, err := digest(s, toJSON(columns), parent.values, parent.i)
+			d, err := digest(s, textutil.JSON(columns), parent.values, parent.i)
 			digests = append(digests, d)
 			return err
 		})

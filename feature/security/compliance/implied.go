@@ -9,8 +9,10 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/feature/schema/branch"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/safesql"
 )
@@ -52,7 +54,7 @@ func (g *graph) addImplied(t *table) {
 func (g *graph) addBorrowed(t *table) error {
 	for _, k := range g.borrowed {
 		r, target := g.catalog.Relation(k.Table), g.catalog.Relation(k.Target)
-		if r == nil || target == nil || rootOf(g.catalog, target).OID != t.OID || g.isFileContent(r, t) {
+		if r == nil || target == nil || partition.Root(g.catalog, target).OID != t.OID || g.isFileContent(r, t) {
 			continue
 		}
 		l := &link{name: strings.Join(k.Columns, ", "), child: g.table(r), parent: t, declaredOn: r, target: target, implied: true,
@@ -170,7 +172,7 @@ func deleteSignInRecords(s ext.Session, c catalog.Snapshot, users *desc.Relation
 	deleted := map[string]int64{}
 	if log := c.RelationNamed(users.Schema, "audit_log_entries"); log != nil {
 		err = s.As(log.Owner, func() (err error) { // the entries also have the user's former addresses
-			deleted["auth.audit_log_entries"], err = s.Run(ext.Query{Unforced: true, Args: []any{toJSON(ids)}, SQL: `DELETE FROM auth.audit_log_entries
+			deleted["auth.audit_log_entries"], err = s.Run(ext.Query{Unforced: true, Args: []any{textutil.JSON(ids)}, SQL: `DELETE FROM auth.audit_log_entries
 				WHERE coalesce(payload #>> '{traits,user_id}', payload ->> 'actor_id') IN (SELECT json_array_elements_text($1::json))
 				RETURNING coalesce(payload #>> '{traits,user_email}', payload ->> 'actor_username')`,
 				Each: func(r ext.Row) error { addresses = append(addresses, r.Text(0)); return nil }})
@@ -182,7 +184,7 @@ func deleteSignInRecords(s ext.Session, c catalog.Snapshot, users *desc.Relation
 	}
 	row, err := firstRow(s, `SELECT pg_catalog.json_agg(DISTINCT address) FROM pg_catalog.json_array_elements_text($1::pg_catalog.json) address
 		WHERE NOT EXISTS (SELECT FROM `+scanOf(c, users)+` t WHERE t.email OPERATOR(pg_catalog.=) address
-			AND NOT $2::pg_catalog.jsonb OPERATOR(pg_catalog.?) t.id::pg_catalog.text)`, toJSON(addresses), toJSON(ids))
+			AND NOT $2::pg_catalog.jsonb OPERATOR(pg_catalog.?) t.id::pg_catalog.text)`, textutil.JSON(addresses), textutil.JSON(ids))
 	if err != nil {
 		return nil, err
 	}
@@ -202,7 +204,7 @@ func deleteStrayRecords(s ext.Session, c catalog.Snapshot, users *desc.Relation,
 			return err
 		}
 		_, err = s.Run(ext.Query{SQL: "SELECT pg_catalog.json_array_elements_text($1::pg_catalog.json) EXCEPT SELECT email_change FROM " + scanOf(c, users),
-			Args: []any{toJSON(each(rows, func(r ext.Row) string { return r.Text(0) }))},
+			Args: []any{textutil.JSON(each(rows, func(r ext.Row) string { return r.Text(0) }))},
 			Each: func(r ext.Row) error { addresses = append(addresses, r.Text(0)); return nil }})
 		if err != nil {
 			return err

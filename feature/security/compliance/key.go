@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
+	"datapunk/internal/textutil"
 	"datapunk/types/datetime"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -32,5 +33,5 @@ func (g *graph) canonicalKey(given string) (string, error) {
 	for i, name := range columns {
 		fields[name] = values[i]
 	}
-	return toJSON(fields), err
+	return textutil.JSON(fields), err
 }

@@ -13,6 +13,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/schema/branch"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -104,7 +105,7 @@ func (g *graph) storeReceipt(key, shared string, deleted, unlinked map[string]in
 	}
 	remains = slices.Concat(remains, inCopies, applicationResidue(deleted))
 	rows, err := g.s.System(`INSERT INTO datapunk_compliance.receipts AS r VALUES (DEFAULT, clock_timestamp(), $1, $2, $3, $4::jsonb, $5::jsonb, $6::jsonb)
-		RETURNING to_jsonb(r) - 'shared' - 'layout', id`, g.s.User().Name, g.tables[0].name, key, toJSON(deleted), toJSON(unlinked), toJSON(slices.Concat(remains, []residue{branches}, everywhere)))
+		RETURNING to_jsonb(r) - 'shared' - 'layout', id`, g.s.User().Name, g.tables[0].name, key, textutil.JSON(deleted), textutil.JSON(unlinked), textutil.JSON(slices.Concat(remains, []residue{branches}, everywhere)))
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -143,7 +144,7 @@ func expire(s ext.Session, regclass string, batch bool) (deleted int64, err erro
 	column := ext.QuoteName(policy.Text(0))
 	expired := " FROM " + scanOf(c, r) + " WHERE " + column + " OPERATOR(pg_catalog.<) $1"
 	if columns != nil {
-		args := append([]string{ext.QuoteLiteral(toJSON(columns)) + "::pg_catalog.text"}, each(columns, ext.QuoteName)...)
+		args := append([]string{ext.QuoteLiteral(textutil.JSON(columns)) + "::pg_catalog.text"}, each(columns, ext.QuoteName)...)
 		expired += fmt.Sprintf(" AND NOT datapunk_compliance.is_held(%d, %s)", r.OID, strings.Join(args, ", "))
 	}
 	if batch {

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -90,7 +91,7 @@ func (x *search) start(key string) error {
 		return err
 	}
 	x.seed = &link{name: primary.Name, child: t, declaredOn: t.Relation, target: t.Relation, columns: columns, keys: columns,
-		values: []string{toJSON(values)}, filter: "true"}
+		values: []string{textutil.JSON(values)}, filter: "true"}
 	t.parents = append(t.parents, x.seed)
 	if err := x.describe(x.seed, primary.OID); err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/secret"
+	"datapunk/internal/textutil"
 	"datapunk/sql/redact"
 )
 
@@ -25,7 +26,7 @@ var (
 // redactStatement returns a statement without its secrets. tag is empty for a query. As in pgAudit, a statement about a role ends after
 // the word password. Any other that may have a secret loses its constants and comments.
 func redactStatement(tag, text string, backslashes bool) string {
-	lower := asciiLower(text)
+	lower := textutil.LowerASCII(text)
 	if at := strings.Index(lower, "password"); at >= 0 && (tag == "CREATE ROLE" || tag == "ALTER ROLE") {
 		return text[:at+len("password")] + " " + redacted
 	}
@@ -56,17 +57,6 @@ func executesSecret(s ext.Session, text string) bool {
 	}
 	rows, err := s.System("SELECT name, statement FROM pg_prepared_statements")
 	return err != nil || slices.ContainsFunc(rows, func(r ext.Row) bool {
-		return (redact.Sensitive(r.Text(1)) || hasPlaintext(s, r.Text(1))) && strings.Contains(asciiLower(text), asciiLower(r.Text(0)))
+		return (redact.Sensitive(r.Text(1)) || hasPlaintext(s, r.Text(1))) && strings.Contains(textutil.LowerASCII(text), textutil.LowerASCII(r.Text(0)))
 	})
-}
-
-// asciiLower keeps byte offsets, which strings.ToLower does not.
-func asciiLower(text string) string {
-	b := []byte(text)
-	for i, c := range b {
-		if 'A' <= c && c <= 'Z' {
-			b[i] += 'a' - 'A'
-		}
-	}
-	return string(b)
 }

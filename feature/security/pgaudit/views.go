@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/textutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -42,7 +43,7 @@ func (r *logRows) Next(out []*vector.Vector, limit int) (n int, _ error) {
 		}
 		var columns any
 		if e.Type == typeAccess {
-			columns = textArray(e.Columns)
+			columns = textutil.Array(e.Columns)
 		}
 		for k, value := range (ext.Row{e.ID, e.Time, e.Type, text(e.Class), text(e.Command), text(e.ObjectType), text(e.Object), columns,
 			text(e.Statement), text(e.Parameters), e.rows(), text(e.Login), text(e.User), text(e.Database), text(e.Application), text(e.Client),
@@ -63,14 +64,6 @@ func (r *record) rows() any {
 		return nil
 	}
 	return *r.Rows
-}
-
-func textArray(list []string) string {
-	quoted := make([]string, len(list))
-	for i, s := range list {
-		quoted[i] = `"` + strings.ReplaceAll(strings.ReplaceAll(s, `\`, `\\`), `"`, `\"`) + `"`
-	}
-	return "{" + strings.Join(quoted, ",") + "}"
 }
 
 // chainHead implements pgaudit.chain_head(). It syncs first, so that no crash can lose an exported head.
@@ -136,7 +129,7 @@ func historyRows(s ext.Session, _ func(string) bool) (rows []ext.Row, _ error) {
 		if !e.valid || e.Type != typeAccess {
 			continue
 		}
-		rows = append(rows, ext.Row{e.Time, e.Login, e.User, e.Database, e.ObjectType, e.Object, textArray(e.Columns), e.rows(), text(e.Statement),
+		rows = append(rows, ext.Row{e.Time, e.Login, e.User, e.Database, e.ObjectType, e.Object, textutil.Array(e.Columns), e.rows(), text(e.Statement),
 			text(e.Application), text(e.Client), e.PID, e.ID})
 		for sizes, total = append(sizes, len(e.body)), total+len(e.body); total > historyBytes; {
 			total, sizes, rows = total-sizes[0], sizes[1:], rows[1:]

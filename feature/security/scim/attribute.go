@@ -1,18 +1,12 @@
 package scim
 
 import (
-	"encoding/json"
 	"maps"
 	"strings"
 )
 
 // object is a resource or a complex attribute. Its names are compared without regard to case.
 type object = map[string]any
-
-func encode(value any) string {
-	text, _ := json.Marshal(value) // all values are JSON's
-	return string(text)
-}
 
 // asObject returns nil for any other value.
 func asObject(value any) object {

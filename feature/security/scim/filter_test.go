@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"strings"
 	"testing"
+
+	"datapunk/internal/textutil"
 )
 
 func sample() (o object) {
@@ -43,7 +45,7 @@ func FuzzFilter(f *testing.F) {
 		}
 		o := sample()
 		for _, op := range []string{"add", "replace", "remove"} {
-			if patchPath(o, op, text, sample()) == nil && encode(o) == "" {
+			if patchPath(o, op, text, sample()) == nil && textutil.JSON(o) == "" {
 				t.Error("the result is not JSON")
 			}
 		}

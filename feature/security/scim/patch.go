@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"datapunk/internal/textutil"
 )
 
 // maxOperations limits the operations of a PATCH, and the attributes of each.
@@ -101,9 +103,9 @@ func assign(o object, op, name string, value any) {
 	key := keyOf(o, name)
 	switch list, multiple := o[key].([]any); {
 	case multiple && op == "add":
-		o[key] = append(without(list, elements(value), encode), elements(value)...)
+		o[key] = append(without(list, elements(value), textutil.JSON), elements(value)...)
 	case multiple && op == "remove" && value != nil: // Entra ID lists the members to remove
-		o[key] = without(list, elements(value), func(element any) string { return encode(get(asObject(element), "value")) })
+		o[key] = without(list, elements(value), func(element any) string { return textutil.JSON(get(asObject(element), "value")) })
 	case op == "remove":
 		delete(o, key)
 	case asObject(o[key]) != nil && asObject(value) != nil:

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
+	"datapunk/internal/textutil"
 	"datapunk/server/auth/provision"
 )
 
@@ -45,7 +46,7 @@ func call(s ext.Session, args ext.Row) ([]ext.Row, error) {
 	case answer == nil:
 		return []ext.Row{{status, ""}}, err
 	}
-	return []ext.Row{{status, encode(answer)}}, err
+	return []ext.Row{{status, textutil.JSON(answer)}}, err
 }
 
 func parseRequest(s ext.Session, method, address, body string) (*request, error) {

@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/ext"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -87,7 +88,7 @@ func (p *problem) response() (status int, body string) {
 	if p.kind != "" {
 		o["scimType"] = p.kind
 	}
-	return p.status, encode(o)
+	return p.status, textutil.JSON(o)
 }
 
 func serve(w http.ResponseWriter, r *http.Request, gate ext.Gate) error {

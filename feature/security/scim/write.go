@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/internal/textutil"
 	"datapunk/server/auth/provision"
 )
 
@@ -135,7 +136,7 @@ func (w writer) replace(x *resource, o object) error {
 	created, _ := asObject(x.render("")["meta"])["created"].(string)
 	o["meta"] = object{"created": cmp.Or(created, now), "lastModified": now}
 	record := provision.RecordOf(w.Catalog, x.Role.Role)
-	if record.Attributes = []byte(encode(o)); len(record.Attributes) > maxAttributes {
+	if record.Attributes = []byte(textutil.JSON(o)); len(record.Attributes) > maxAttributes {
 		return invalid("invalidValue", "the attributes exceed %d bytes", maxAttributes)
 	}
 	return w.Save(name, record)

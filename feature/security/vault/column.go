@@ -5,6 +5,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
+	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/ext/secret"
 	"datapunk/internal/pgerr"
@@ -27,7 +28,7 @@ func sealRow(env *function.Env, f *function.Firing) ([]*vector.Vector, error) {
 	if err != nil {
 		return nil, err
 	}
-	table := rootOf(snapshot, snapshot.Relation(f.Relation))
+	table := partition.Root(snapshot, snapshot.Relation(f.Relation))
 	row := slices.Clone(f.New)
 	for _, r := range rulesOf(snapshot, table) {
 		at := slices.Index(f.Columns, r.column)

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/label"
+	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/ext/secret"
 	"datapunk/internal/pgerr"
@@ -52,7 +53,7 @@ func afterDDL(s ext.Session, c *ext.DDLCommand) error {
 		if id.Class != desc.ClassRelation || t == nil {
 			continue
 		}
-		for _, r := range []*desc.Relation{t, rootOf(c.After, t)} {
+		for _, r := range []*desc.Relation{t, partition.Root(c.After, t)} {
 			if !checked[r] {
 				checked[r] = true
 				if err := cmp.Or(validateRules(c, r), refuseRewrite(c, r)); err != nil {
@@ -67,14 +68,6 @@ func afterDDL(s ext.Session, c *ext.DDLCommand) error {
 	return sealAttached(s, c)
 }
 
-// rootOf returns the table whose labels apply to a partition.
-func rootOf(c catalog.Snapshot, t *desc.Relation) *desc.Relation {
-	for t.Bound != nil && len(t.Parents) > 0 {
-		t = c.Relation(t.Parents[0])
-	}
-	return t
-}
-
 // sealAttached encrypts the rows of a table that has become a partition.
 func sealAttached(s ext.Session, c *ext.DDLCommand) error {
 	for _, id := range c.Changed {
@@ -82,7 +75,7 @@ func sealAttached(s ext.Session, c *ext.DDLCommand) error {
 		if id.Class != desc.ClassRelation || before == nil || t == nil || before.Bound != nil || t.Bound == nil || t.Kind == desc.ForeignTable {
 			continue
 		}
-		for _, r := range rulesOf(c.After, rootOf(c.After, t)) {
+		for _, r := range rulesOf(c.After, partition.Root(c.After, t)) {
 			if err := convertAsOwner(s, c.After, t, nil, r); err != nil {
 				return err
 			}

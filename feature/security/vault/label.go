@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/label"
+	"datapunk/catalog/partition"
 	"datapunk/catalog/token"
 	"datapunk/ext"
 	"datapunk/ext/secret"
@@ -172,7 +173,7 @@ func indexedCiphertext(c catalog.Snapshot, table, index types.OID, column int16)
 	if t == nil || !slices.Contains(t.Indexes, index) || int(column) > len(t.Columns) {
 		return false
 	}
-	return slices.ContainsFunc(rulesOf(c, rootOf(c, t)), func(r *rule) bool { return r.column == t.ColumnName(column) })
+	return slices.ContainsFunc(rulesOf(c, partition.Root(c, t)), func(r *rule) bool { return r.column == t.ColumnName(column) })
 }
 
 // decryption returns the SQL expression for the column's plaintext.

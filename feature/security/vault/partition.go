@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/label"
+	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/ext/secret"
 	"datapunk/types/safesql"
@@ -31,7 +32,7 @@ func moveLabels(s ext.Session, c *ext.DDLCommand) (catalog.Snapshot, error) {
 			continue
 		}
 		if t.Bound == nil {
-			statements = append(statements, labelDetached(s, c, rootOf(c.Before, before), t)...)
+			statements = append(statements, labelDetached(s, c, partition.Root(c.Before, before), t)...)
 		} else {
 			statements = append(statements, unlabelAttached(c.After, t)...)
 		}
@@ -66,7 +67,7 @@ func labelDetached(s ext.Session, c *ext.DDLCommand, root, t *desc.Relation) (st
 
 // unlabelAttached leaves labels that differ from the root's, for which the statement then fails.
 func unlabelAttached(c catalog.Snapshot, t *desc.Relation) (statements []string) {
-	root := rootOf(c, t)
+	root := partition.Root(c, t)
 	for _, r := range rulesOf(c, t) {
 		if !reflect.DeepEqual(r, ruleOf(c, root, int(root.Number(r.column))-1)) {
 			return nil

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/ext/secret"
 	"datapunk/internal/pgerr"
@@ -24,7 +25,7 @@ func (*rootCache) SealerOf(s ext.Session, table *desc.Relation) (secret.Sealer, 
 	if err != nil {
 		return nil, err
 	}
-	x, root := &sealer{s: s}, rootOf(c, table)
+	x, root := &sealer{s: s}, partition.Root(c, table)
 	for _, r := range rulesOf(c, root) {
 		if r.keyColumn != "" { // a bad row may name no key
 			return nil, pgerr.Unsupported("recording a rejected row of a table with ENCRYPT WITH KEY COLUMN").

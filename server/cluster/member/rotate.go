@@ -9,6 +9,7 @@ import (
 	"datapunk/cluster/consensus"
 	"datapunk/cluster/link"
 	"datapunk/cluster/trust"
+	"datapunk/internal/background"
 	"datapunk/internal/clock"
 	"datapunk/internal/condlock"
 )
@@ -139,10 +140,7 @@ func (m *Member) spreadKeys(ctx context.Context) {
 				m.rotation.confirmed.Store(id, current)
 				m.rotation.warned.Delete(id)
 			case errors.Is(err, consensus.ErrRemoved):
-				select {
-				case m.rotation.removed <- struct{}{}:
-				default:
-				}
+				background.Wake(m.rotation.removed)
 			case errors.Is(err, errUnrecognized):
 				if _, again := m.rotation.warned.Swap(id, true); !again {
 					m.Log("cannot connect to node %d at %s: %v. If one of them has missed a rotation of certificates, stop it, "+

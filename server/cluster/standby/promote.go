@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
 	"datapunk/server/backup"
 )
@@ -45,10 +46,7 @@ func (s *Standby) PromoteAt(ctx context.Context, r Request, wait bool) (err erro
 		s.update(func(status *Status) { status.promotion, status.Requested, status.Refusal = p, true, nil })
 	}
 	s.saving.Unlock()
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	background.Wake(s.wake)
 	if err != nil || !wait {
 		return err
 	}
@@ -81,14 +79,14 @@ func (s *Standby) endReplay(ctx context.Context, r Request) error {
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case shards.Enabled && !shards.Loaded:
-		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the standby cannot be promoted without its shards: %s", Message(err))
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the standby cannot be promoted without its shards: %s", pgerr.Message(err))
 	case !wanted(last):
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the standby has already replayed up to %s", last.UTC().Format(time.RFC3339Nano)).
 			WithHint("datapunk restore --at restores an earlier time.")
 	case !r.Before.IsZero() && s.o.Store.End() > s.Status().Cursor.End: // after a crash only the archive has the times of those commits
-		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the standby cannot tell the time of its last commit: %s", Message(err))
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the standby cannot tell the time of its last commit: %s", pgerr.Message(err))
 	case err != nil && !r.AcceptLoss:
-		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the standby cannot finish replay: %s", Message(err)).
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the standby cannot finish replay: %s", pgerr.Message(err)).
 			WithHint("CALL datapunk.promote(accept_loss => true) promotes it without the remaining commits.")
 	case len(prepared) > 0 && r.Before.IsZero() && !r.AcceptLoss:
 		return pgerr.Unsupported("promoting a standby whose primary has prepared transactions").WithDetail("The archive lacks %q.", prepared).

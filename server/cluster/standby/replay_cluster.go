@@ -121,7 +121,7 @@ func (r *Replay) followerStatus(ctx context.Context) Status {
 	own := r.Replicated()
 	if err != nil || status.Promoting {
 		own.Promoting = own.Promoting || status.Promoting
-		return Status{File: own, Failure: Message(err), ReplayedThrough: own.Last}
+		return Status{File: own, Failure: pgerr.Message(err), ReplayedThrough: own.Last}
 	}
 	if own.Cursor.End < status.Cursor.End && r.node.Member().Fresh(ctx, 0) != nil {
 		status.Cursor, status.ReplayedThrough = own.Cursor, own.Last

@@ -207,12 +207,12 @@ func (s *Standby) follow(ctx context.Context) time.Duration {
 	})
 	switch before := s.Status().Failure; {
 	case ctx.Err() != nil:
-	case err != nil && before != Message(err):
+	case err != nil && before != pgerr.Message(err):
 		s.o.Logf("the standby has stopped at %v, and will retry: %v", s.o.Store.End(), err)
 	case err == nil && before != "":
 		s.o.Logf("the standby follows the archive again")
 	}
-	if s.update(func(status *Status) { status.Failure = Message(err) }); err != nil {
+	if s.update(func(status *Status) { status.Failure = pgerr.Message(err) }); err != nil {
 		s.o.Tail.Relist()
 		return retryAfter
 	}
@@ -296,16 +296,6 @@ func later(a, b time.Time) time.Time {
 		return a
 	}
 	return b
-}
-
-// Message returns the text of an error without its SQLSTATE, or "" for nil.
-func Message(err error) string {
-	if e, ok := errors.AsType[*pgerr.Error](err); ok {
-		return e.Message
-	} else if err != nil {
-		return err.Error()
-	}
-	return ""
 }
 
 // PendingBytes returns how much of the archive has yet to be replayed.

@@ -177,7 +177,7 @@ func compileCall(env *Env, k *boundCall) (_ *eval.Eval, err error) {
 }
 
 func bindCall(env *Env, snapshot catalog.Snapshot, sql string, n *pg.CallStmt, around Scope, params []*vector.Vector) (*boundCall, error) {
-	b := env.ParamBinder(sql, snapshot, TypesOf(params))
+	b := env.ParamBinder(sql, snapshot, function.TypesOf(params))
 	if b.Routine = rebind.Routine(snapshot, around.Routine); around.Variables != nil {
 		b.Variables = around.Variables
 	}
@@ -191,15 +191,6 @@ func bindCall(env *Env, snapshot catalog.Snapshot, sql string, n *pg.CallStmt, a
 // ConstantLike returns a constant of an expression's type.
 func ConstantLike(e expr.Expr, value *vector.Vector) expr.Expr {
 	return &expr.Const{Typing: expr.Typing{T: e.Type(), M: e.Mod(), C: e.Collation()}, Value: value}
-}
-
-// TypesOf returns the types of parameters.
-func TypesOf(params []*vector.Vector) []*types.Type {
-	out := make([]*types.Type, len(params))
-	for i, p := range params {
-		out[i] = p.Type
-	}
-	return out
 }
 
 // EvalArguments computes the arguments of CALL or EXECUTE, in one snapshot if they need it.

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
+	"datapunk/ext"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
@@ -209,7 +210,7 @@ func (ev *State) droppedRow(d ddl.Dropped) ([]any, error) {
 	if args == nil {
 		args = []string{}
 	}
-	return []any{d.Class, d.OID, int32(d.Sub), d.Original, d.Normal, schema == "pg_temp", c.Kind, nullIfEmpty(schema), name, c.Identity, c.Names, args}, nil
+	return []any{d.Class, d.OID, int32(d.Sub), d.Original, d.Normal, schema == "pg_temp", c.Kind, ext.NullIf(schema, ""), name, c.Identity, c.Names, args}, nil
 }
 
 func unquoted(name string) string {
@@ -225,13 +226,6 @@ func tempAlias(schema string) string {
 		return "pg_temp"
 	}
 	return schema
-}
-
-func nullIfEmpty(text string) any {
-	if text == "" {
-		return nil
-	}
-	return text
 }
 
 // Record finds out which objects a statement, or a part of one, has created or changed.
@@ -406,7 +400,7 @@ func (ev *State) Rows(source string) ([][]any, error) {
 		if o == nil {
 			continue
 		}
-		rows = append(rows, []any{c.Class, c.OID, int32(c.Sub), c.tag, o.Kind, nullIfEmpty(tempAlias(o.Schema)), o.Identity, c.scripted, nil})
+		rows = append(rows, []any{c.Class, c.OID, int32(c.Sub), c.tag, o.Kind, ext.NullIf(tempAlias(o.Schema), ""), o.Identity, c.scripted, nil})
 	}
 	return rows, nil
 }

@@ -64,13 +64,6 @@ func (in *Installer) Observe(x *ddl.Executor) *ddl.Executor {
 	return x
 }
 
-func nullIfEmpty(text string) any {
-	if text == "" {
-		return nil
-	}
-	return text
-}
-
 // Scripts run as ordinary statements in the caller's transaction. The objects that they create become members of the extension.
 
 // script is a running extension script.
@@ -471,7 +464,7 @@ func (in *Installer) Available(source string) [][]any {
 	}
 	for _, c := range in.offered() {
 		if !versions {
-			rows = append(rows, []any{c.Name, nullIfEmpty(in.defaultVersion(c)), nullIfEmpty(c.Comment)})
+			rows = append(rows, []any{c.Name, ext.NullIf(in.defaultVersion(c), ""), ext.NullIf(c.Comment, "")})
 			continue
 		}
 		for _, v := range c.Versions() {
@@ -483,7 +476,7 @@ func (in *Installer) Available(source string) [][]any {
 			if len(of.Requires) > 0 {
 				requires = of.Requires
 			}
-			rows = append(rows, []any{c.Name, v, of.Superuser, of.Trusted, of.Relocatable, nullIfEmpty(of.Schema), requires, nullIfEmpty(of.Comment)})
+			rows = append(rows, []any{c.Name, v, of.Superuser, of.Trusted, of.Relocatable, ext.NullIf(of.Schema, ""), requires, ext.NullIf(of.Comment, "")})
 		}
 	}
 	for _, e := range system.Extensions {

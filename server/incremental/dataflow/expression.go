@@ -60,22 +60,11 @@ func split(targets []logical.Target) (cols []logical.Col, values []expr.Expr) {
 	return cols, values
 }
 
-// substitute replaces the outermost nodes for which by returns an expression.
-func substitute(e expr.Expr, by func(expr.Expr) expr.Expr) expr.Expr {
-	if e == nil {
-		return nil
-	}
-	if other := by(e); other != nil {
-		return other
-	}
-	return expr.Map(e, func(child expr.Expr) expr.Expr { return substitute(child, by) })
-}
-
 const byClass = "comparison by a user-defined operator class"
 
 // admit refuses an expression whose value for a row could change, and adds it to the fingerprint.
 func (c *Circuit) admit(e expr.Expr, cols []logical.Col) {
-	e = substitute(e, func(e expr.Expr) expr.Expr { // always the view's owner; row policies use it
+	e = expr.RewriteDown(e, func(e expr.Expr) expr.Expr { // always the view's owner; row policies use it
 		if call, ok := e.(*expr.Call); ok && call.Func.IsBuiltin() && call.Func.Source == "current_user" {
 			return expr.NewConst(call.T, c.env.Eval.Names.CurrentUser())
 		}
@@ -145,15 +134,8 @@ func (c *Circuit) evaluator(cols []logical.Col, list ...expr.Expr) evaluator {
 		for i := 0; i < len(compiled) && err == nil; i++ {
 			values[i], err = compiled[i].Run(batch, sel)
 		}
-		return values, withoutRow(err)
+		return values, vector.WithoutRow(err)
 	}
-}
-
-func withoutRow(err error) error {
-	if row, ok := err.(*vector.RowError); ok {
-		return row.Err
-	}
-	return err
 }
 
 // filtered returns an expression that is null unless a condition, which may be nil, holds.

@@ -224,7 +224,7 @@ func (c *Circuit) semiJoin(in *stream, condition expr.Expr) *stream {
 	}
 	on = slices.Clone(on)
 	for i := range on {
-		on[i] = substitute(on[i], func(e expr.Expr) expr.Expr {
+		on[i] = expr.RewriteDown(on[i], func(e expr.Expr) expr.Expr {
 			column, ok := e.(*expr.Column)
 			if at := slices.IndexFunc(q.Targets, func(t logical.Target) bool { return ok && t.ID == column.ID }); at >= 0 {
 				return q.Targets[at].Expr

@@ -133,7 +133,7 @@ func (s *partialStates) flush() error {
 		err, values = s.aggregators[k].Add(groups, values[1:end], sel), values[end:]
 	}
 	s.rows, s.groups, s.bytes = s.rows[:0], s.groups[:0], 0
-	return withoutRow(err)
+	return vector.WithoutRow(err)
 }
 
 // save returns the state of a group as a row.
@@ -235,7 +235,7 @@ func (a *aggregation) partialResults(key string, g *group) (string, error) {
 	for call, aggregator := range s.aggregators {
 		value := vector.New(s.calls[call].T, 1)
 		if err := aggregator.Result(0, 1, value); err != nil {
-			return "", withoutRow(err)
+			return "", vector.WithoutRow(err)
 		}
 		row = AppendValue(row, value, 0)
 	}

@@ -134,7 +134,7 @@ func (c *Circuit) grouping(q *logical.Query, slots []*expr.Expr) *stream {
 		c.intern(&keys, e)
 	}
 	for _, slot := range slots {
-		*slot = substitute(*slot, func(e expr.Expr) expr.Expr {
+		*slot = expr.RewriteDown(*slot, func(e expr.Expr) expr.Expr {
 			switch e.(type) {
 			case *expr.Aggregate:
 				return c.intern(&aggregates, e)
@@ -164,7 +164,7 @@ func (c *Circuit) window(in *stream, number int, spec logical.WindowSpec, target
 		if bound, found := c.bounds[t.ID]; found && last && w != nil && w.Func.IsBuiltin() && w.Func.Name == "row_number" {
 			how.limit = bound // top-N in each partition
 		}
-		targets[i].Expr = substitute(t.Expr, func(e expr.Expr) expr.Expr {
+		targets[i].Expr = expr.RewriteDown(t.Expr, func(e expr.Expr) expr.Expr {
 			w, ok := e.(*expr.Window)
 			if !ok || w.Spec != number {
 				return nil

@@ -10,11 +10,11 @@ import (
 
 	"datapunk/ext/engine"
 	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
 	"datapunk/internal/platform"
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/server/backup"
-	"datapunk/server/cluster/standby"
 	"datapunk/server/config"
 	"datapunk/server/node/identity"
 )
@@ -131,7 +131,7 @@ const (
 
 // RecordDrill adds a drill to the history, with the error that ended it.
 func RecordDrill(ctx context.Context, db kv.DB, d engine.Drill, err error) (engine.Drill, error) {
-	problem := standby.Message(err)
+	problem := pgerr.Message(err)
 	d.Problem = strings.ToValidUTF8(problem[:min(len(problem), maxProblemBytes)], "")
 	return d, DrillHistory.Update(ctx, db, func(list *[]engine.Drill) error {
 		*list = append((*list)[max(len(*list)+1-maxDrills, 0):], d)

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
+	"datapunk/internal/textutil"
 	"datapunk/kv"
 	"datapunk/server/pgwire/client"
 	"datapunk/types/format"
@@ -122,7 +123,7 @@ func (r *round) copyTable(ctx context.Context, p *Publisher, t *desc.SubscribedT
 	}
 	into := name.sql()
 	if len(columns) > 0 {
-		into += " (" + list(columns, format.QuoteIdent) + ")"
+		into += " (" + textutil.Commas(columns, format.QuoteIdent) + ")"
 	}
 	var local client.Local
 	r.session.Attach(&local)

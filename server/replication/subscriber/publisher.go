@@ -14,6 +14,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/kv"
 	"datapunk/server/replication/sender"
 	"datapunk/types/format"
@@ -79,18 +80,9 @@ func (p *Publisher) ask(ctx context.Context, text string) ([][][]byte, error) {
 	return results[len(results)-1].Rows, nil
 }
 
-// list quotes names, and joins them with commas.
-func list(names []string, quote func(string) string) string {
-	quoted := make([]string, len(names))
-	for i, name := range names {
-		quoted[i] = quote(name)
-	}
-	return strings.Join(quoted, ", ")
-}
-
 // Missing returns those of the publications that the publisher does not have.
 func (p *Publisher) Missing(ctx context.Context, publications []string) (missing []string, err error) {
-	rows, err := p.ask(ctx, "SELECT name FROM pg_catalog.unnest(ARRAY["+list(publications, format.QuoteLiteral)+"]::pg_catalog.text[]) name WHERE name NOT IN (SELECT pubname FROM pg_catalog.pg_publication)")
+	rows, err := p.ask(ctx, "SELECT name FROM pg_catalog.unnest(ARRAY["+textutil.Commas(publications, format.QuoteLiteral)+"]::pg_catalog.text[]) name WHERE name NOT IN (SELECT pubname FROM pg_catalog.pg_publication)")
 	if err != nil {
 		return nil, remote(ctx, pgerr.ConnectionFailure, err, "could not receive list of publications from the publisher")
 	}
@@ -112,7 +104,7 @@ func (p *Publisher) Tables(ctx context.Context, publications []string) (tables [
 	if p.version >= 15 {
 		what += ", attnames"
 	}
-	rows, err := p.ask(ctx, "SELECT DISTINCT "+what+" FROM pg_catalog.pg_publication_tables WHERE pubname IN ("+list(publications, format.QuoteLiteral)+") ORDER BY 1, 2")
+	rows, err := p.ask(ctx, "SELECT DISTINCT "+what+" FROM pg_catalog.pg_publication_tables WHERE pubname IN ("+textutil.Commas(publications, format.QuoteLiteral)+") ORDER BY 1, 2")
 	if err != nil {
 		return nil, remote(ctx, pgerr.ConnectionFailure, err, "could not receive list of replicated tables from the publisher")
 	}
@@ -168,7 +160,7 @@ func (p *Publisher) freeze(ctx context.Context) (kv.Position, error) {
 // source finds which columns of a table some publications have, and the query that gives their rows.
 func (p *Publisher) source(ctx context.Context, publications []string, table Name) (columns []string, query string, err error) {
 	oid := format.QuoteLiteral(table.sql()) + "::pg_catalog.regclass"
-	published := "FROM pg_catalog.pg_publication_tables WHERE pubname IN (" + list(publications, format.QuoteLiteral) + ") AND schemaname = " +
+	published := "FROM pg_catalog.pg_publication_tables WHERE pubname IN (" + textutil.Commas(publications, format.QuoteLiteral) + ") AND schemaname = " +
 		format.QuoteLiteral(table.Schema) + " AND tablename = " + format.QuoteLiteral(table.Table)
 	ask := "SELECT attname, relkind FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_class c ON c.oid = attrelid WHERE attrelid = " + oid + " AND attnum > 0 AND NOT attisdropped"
 	var filters [][][]byte
@@ -194,7 +186,7 @@ func (p *Publisher) source(ctx context.Context, publications []string, table Nam
 			only = ""
 		}
 	}
-	query = "SELECT " + list(columns, format.QuoteIdent) + " FROM " + only + table.sql()
+	query = "SELECT " + textutil.Commas(columns, format.QuoteIdent) + " FROM " + only + table.sql()
 	var conditions []string
 	for _, row := range filters {
 		if row[0] == nil { // one publication has all rows
@@ -231,7 +223,7 @@ func (p *Publisher) fingerprintSQL(oid string) string {
 // survey returns the fingerprints of the tables with some names, for unchanged. It must be called before the snapshot is taken.
 func (p *Publisher) survey(ctx context.Context, tables []string) (map[Name]string, error) {
 	rows, err := p.ask(ctx, "SELECT nspname, relname, "+p.fingerprintSQL("c.oid")+" FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace "+
-		"WHERE relname = ANY (ARRAY["+list(tables, format.QuoteLiteral)+"]::pg_catalog.name[])")
+		"WHERE relname = ANY (ARRAY["+textutil.Commas(tables, format.QuoteLiteral)+"]::pg_catalog.name[])")
 	if err != nil {
 		return nil, remote(ctx, pgerr.ConnectionFailure, err, "could not receive list of replicated tables from the publisher")
 	}

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"datapunk/catalog"
+	"datapunk/internal/background"
 	"datapunk/internal/budget"
 	"datapunk/internal/clock"
 	"datapunk/kv"
@@ -138,10 +139,7 @@ func (g *Governor) install(p *policy) {
 
 func (g *Governor) activate(reason uint32) {
 	if g.state.Or(reason)&reason == 0 {
-		select {
-		case g.wake <- struct{}{}:
-		default:
-		}
+		background.Wake(g.wake)
 	}
 }
 

@@ -129,13 +129,7 @@ func (b *Binder) addStatisticsKey(o *desc.StatisticsObject, rel *desc.Relation, 
 	if err != nil {
 		return err
 	}
-	whole := false
-	expr.Walk(e, func(e expr.Expr) bool {
-		r, ok := e.(*expr.Row)
-		whole = whole || ok && r.Whole
-		return !whole
-	})
-	if whole { // which PostgreSQL counts among them
+	if bind.HasWholeRow(e) { // which PostgreSQL counts among them
 		return pgerr.New(pgerr.FeatureNotSupported, "statistics creation on system columns is not supported")
 	}
 	if several && keycodec.Supported(e.Type()) != nil {

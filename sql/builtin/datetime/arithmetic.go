@@ -33,10 +33,10 @@ func arithmetic(t function.Table) {
 	t["timestamp_pl_interval"] = function.Map2E(timestamp.Add)
 	t["timestamp_mi_interval"] = function.Map2E(timestamp.SubInterval)
 	t["timestamp_mi"] = byOverflowRule(subtractWrapping, timestamp.SubChecked)
-	plus := func(c *function.Call, u timestamp, v interval) (timestamp, error) { return u.AddIn(v, zone(c)) }
+	plus := func(c *function.Call, u timestamp, v interval) (timestamp, error) { return u.AddIn(v, c.Env.Zone()) }
 	t["timestamptz_pl_interval"] = function.Map2C(plus)
 	t["timestamptz_mi_interval"] = function.Map2C(func(c *function.Call, u timestamp, v interval) (timestamp, error) {
-		return u.SubIntervalIn(v, zone(c))
+		return u.SubIntervalIn(v, c.Env.Zone())
 	})
 	t["date_add(timestamptz,interval)"], t["date_subtract(timestamptz,interval)"] = t["timestamptz_pl_interval"], t["timestamptz_mi_interval"]
 	t["date_add(timestamptz,interval,text)"] = inNamedZone(timestamp.AddIn)
@@ -55,7 +55,7 @@ func arithmetic(t function.Table) {
 	t["interval_justify_interval"] = function.Map1E(interval.JustifyInterval)
 	utc := func(*function.Call) *datetime.Zone { return datetime.UTC }
 	ages(t, "timestamp", utc, func(_ *function.Call, a, b timestamp) (interval, error) { return datetime.Age(a, b) })
-	ages(t, "timestamptz", zone, func(c *function.Call, a, b timestamp) (interval, error) { return datetime.AgeIn(a, b, zone(c)) })
+	ages(t, "timestamptz", callZone, func(c *function.Call, a, b timestamp) (interval, error) { return datetime.AgeIn(a, b, c.Env.Zone()) })
 	t["date_finite"] = function.Map1(date.IsFinite)
 	t["timestamp_finite"] = function.Map1(timestamp.IsFinite)
 	t["interval_finite"] = function.Map1(interval.IsFinite)
@@ -71,3 +71,5 @@ func inNamedZone(f func(timestamp, interval, *datetime.Zone) (timestamp, error))
 		return f(u, v, z)
 	})
 }
+
+func callZone(c *function.Call) *datetime.Zone { return c.Env.Zone() }

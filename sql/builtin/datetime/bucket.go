@@ -114,7 +114,7 @@ func daily[R int64 | float64](b *buckets, times []int64, out []R, f func(timesta
 type zoneSource func(c *function.Call, args []*vector.Vector) *datetime.Zone
 
 func noZone(*function.Call, []*vector.Vector) *datetime.Zone          { return datetime.UTC }
-func sessionZone(c *function.Call, _ []*vector.Vector) *datetime.Zone { return zone(c) }
+func sessionZone(c *function.Call, _ []*vector.Vector) *datetime.Zone { return c.Env.Zone() }
 
 func namedZone(arg int) zoneSource {
 	return func(c *function.Call, args []*vector.Vector) *datetime.Zone {

@@ -10,17 +10,17 @@ import (
 
 func casts(t function.Table) {
 	t["date_timestamp"] = function.Map1E(date.Timestamp)
-	t["date_timestamptz"] = function.Map1C(func(c *function.Call, d date) (timestamp, error) { return d.TimestampTZ(zone(c)) })
-	t["timestamptz_date"] = function.Map1C(func(c *function.Call, u timestamp) (date, error) { return u.DateIn(zone(c)), nil })
-	t["timestamp_timestamptz"] = function.Map1C(func(c *function.Call, u timestamp) (timestamp, error) { return u.ToUTC(zone(c)) })
-	t["timestamptz_timestamp"] = function.Map1C(func(c *function.Call, u timestamp) (timestamp, error) { return u.ToLocal(zone(c)) })
+	t["date_timestamptz"] = function.Map1C(func(c *function.Call, d date) (timestamp, error) { return d.TimestampTZ(c.Env.Zone()) })
+	t["timestamptz_date"] = function.Map1C(func(c *function.Call, u timestamp) (date, error) { return u.DateIn(c.Env.Zone()), nil })
+	t["timestamp_timestamptz"] = function.Map1C(func(c *function.Call, u timestamp) (timestamp, error) { return u.ToUTC(c.Env.Zone()) })
+	t["timestamptz_timestamp"] = function.Map1C(func(c *function.Call, u timestamp) (timestamp, error) { return u.ToLocal(c.Env.Zone()) })
 	t["timestamp_time"] = nullable(func(_ *function.Call, u timestamp) (clock, bool, error) { v, ok := u.Time(); return v, ok, nil })
 	t["timestamptz_time"] = nullable(func(c *function.Call, u timestamp) (clock, bool, error) {
-		v, ok := u.TimeIn(zone(c))
+		v, ok := u.TimeIn(c.Env.Zone())
 		return v, ok, nil
 	})
 	t["timestamptz_timetz"] = nullable(func(c *function.Call, u timestamp) (clockTZ, bool, error) {
-		v, ok := u.TimeTZIn(zone(c))
+		v, ok := u.TimeTZIn(c.Env.Zone())
 		return v, ok, nil
 	})
 	t["time_interval"] = function.Map1(clock.Interval)
@@ -41,7 +41,7 @@ func casts(t function.Table) {
 		if err != nil {
 			return 0, err
 		}
-		return local.ToUTC(zone(c))
+		return local.ToUTC(c.Env.Zone())
 	})
 	chars := func(f func(c *function.Call, args []*vector.Vector, i int) (string, bool, error)) function.Impl {
 		return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
@@ -64,7 +64,7 @@ func casts(t function.Table) {
 		return datetime.ToChar(loop.At[timestamp](args[0], i), args[1].String(i), style(c).Names())
 	})
 	t["timestamptz_to_char"] = chars(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
-		return datetime.ToCharTZ(loop.At[timestamp](args[0], i), args[1].String(i), zone(c), style(c).Names())
+		return datetime.ToCharTZ(loop.At[timestamp](args[0], i), args[1].String(i), c.Env.Zone(), style(c).Names())
 	})
 	t["interval_to_char"] = chars(func(_ *function.Call, args []*vector.Vector, i int) (string, bool, error) {
 		return datetime.ToCharInterval(loop.At[interval](args[0], i), args[1].String(i))

@@ -16,8 +16,8 @@ func clocks(t function.Table) {
 	t["clock_timestamp"] = function.Map0C(func(c *function.Call) (int64, error) { return c.Env.Clock.Now(), nil })
 	t["timeofday"] = function.Map0C(func(c *function.Call) (string, error) {
 		now := c.Env.Clock.Now()
-		_, abbrev, _ := zone(c).At(now/1e6 + 946684800)
-		local, err := timestamp(now).ToLocal(zone(c))
+		_, abbrev, _ := c.Env.Zone().At(now/1e6 + 946684800)
+		local, err := timestamp(now).ToLocal(c.Env.Zone())
 		if err != nil {
 			return "", err
 		}
@@ -33,7 +33,7 @@ func clocks(t function.Table) {
 	})
 	t["pg_sleep_for(interval)"] = function.Row(func(c *function.Call, args []*vector.Vector, i int, _ *vector.Vector) error {
 		now := timestamp(c.Env.Clock.Now())
-		end, err := now.AddIn(loop.At[interval](args[0], i), zone(c))
+		end, err := now.AddIn(loop.At[interval](args[0], i), c.Env.Zone())
 		if err != nil {
 			return err
 		}
@@ -46,7 +46,7 @@ func clocks(t function.Table) {
 		return &zoneRows{now: c.Env.Clock.Transaction(), names: datetime.Names()}, nil
 	}}
 	t["pg_timezone_abbrevs_zone()"] = function.Impl{Set: func(c *function.Call, _ []*vector.Vector) (function.Rows, error) {
-		return &abbreviationRows{list: zone(c).Abbreviations(timestamp(c.Env.Clock.Transaction()))}, nil
+		return &abbreviationRows{list: c.Env.Zone().Abbreviations(timestamp(c.Env.Clock.Transaction()))}, nil
 	}}
 	t["pg_timezone_abbrevs"] = function.Impl{Set: func(c *function.Call, _ []*vector.Vector) (function.Rows, error) {
 		return &abbreviationRows{list: datetime.Abbreviations(timestamp(c.Env.Clock.Transaction()))}, nil

@@ -30,7 +30,7 @@ func toUTC(c *function.Call, t timestamp) timestamp {
 	if !t.IsFinite() {
 		return t
 	}
-	u, err := t.ToUTC(zone(c))
+	u, err := t.ToUTC(c.Env.Zone())
 	if err != nil {
 		if t > 0 {
 			return math.MaxInt64 - 1

@@ -37,13 +37,6 @@ func Table() function.Table {
 	return t
 }
 
-// zone is the session's.
-func zone(c *function.Call) *datetime.Zone {
-	if f := c.Env.Format; f != nil && f.Datetime != nil && f.Datetime.Zone != nil {
-		return f.Datetime.Zone
-	}
-	return datetime.UTC
-}
 
 // style is the session's.
 func style(c *function.Call) *datetime.Style {

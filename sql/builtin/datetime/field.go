@@ -59,7 +59,7 @@ func fields(t function.Table) {
 		return datetime.ExtractTimestamp(name, v)
 	}
 	zoned := func(c *function.Call, name string, v timestamp) (datetime.Part, error) {
-		return datetime.ExtractTimestampTZ(name, v, zone(c))
+		return datetime.ExtractTimestampTZ(name, v, c.Env.Zone())
 	}
 	t["extract_timestamp"], t["timestamp_part"] = byMinute(local, putNumeric), byMinute(local, putFloat)
 	t["extract_timestamptz"], t["timestamptz_part"] = byMinute(zoned, putNumeric), byMinute(zoned, putFloat)
@@ -70,7 +70,7 @@ func fields(t function.Table) {
 		return datetime.DateTrunc(unit, u)
 	}, loop.Put[timestamp])
 	t["timestamptz_trunc"] = byMinute(func(c *function.Call, unit string, u timestamp) (timestamp, error) {
-		return datetime.DateTruncTZ(unit, u, zone(c))
+		return datetime.DateTruncTZ(unit, u, c.Env.Zone())
 	}, loop.Put[timestamp])
 	t["timestamptz_trunc_zone"] = function.Map3C(func(c *function.Call, unit string, u timestamp, name string) (timestamp, error) {
 		if !u.IsFinite() {

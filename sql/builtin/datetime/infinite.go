@@ -59,7 +59,7 @@ func ages(t function.Table, name string, in func(*function.Call) *datetime.Zone,
 	}
 	untilToday := func(f ageFunc) function.Impl {
 		return function.Map1C(func(c *function.Call, u timestamp) (interval, error) {
-			today, err := timestamp(c.Env.Clock.Transaction()).DateIn(zone(c)).TimestampTZ(in(c))
+			today, err := timestamp(c.Env.Clock.Transaction()).DateIn(c.Env.Zone()).TimestampTZ(in(c))
 			if err != nil {
 				return interval{}, err
 			}

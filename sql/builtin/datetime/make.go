@@ -21,7 +21,7 @@ func makers(t function.Table) {
 		if len(args) > 6 {
 			name = args[6].String(i)
 		}
-		u, err := datetime.MakeTimestampTZ(n(args, 0, i), n(args, 1, i), n(args, 2, i), n(args, 3, i), n(args, 4, i), loop.At[float64](args[5], i), name, zone(c))
+		u, err := datetime.MakeTimestampTZ(n(args, 0, i), n(args, 1, i), n(args, 2, i), n(args, 3, i), n(args, 4, i), loop.At[float64](args[5], i), name, c.Env.Zone())
 		loop.Put(out, i, u)
 		return err
 	})

@@ -113,7 +113,7 @@ func overlaps(t function.Table) {
 	}
 	times := func(a, b clock) int { return numbers(timestamp(a), timestamp(b)) }
 	local := func(_ *function.Call, a timestamp, v interval) (timestamp, error) { return a.Add(v) }
-	zoned := func(c *function.Call, a timestamp, v interval) (timestamp, error) { return a.AddIn(v, zone(c)) }
+	zoned := func(c *function.Call, a timestamp, v interval) (timestamp, error) { return a.AddIn(v, c.Env.Zone()) }
 	around := func(_ *function.Call, a clock, v interval) (clock, error) { return a.Add(v), nil }
 	t["overlaps_timestamp"] = overlapKernel(numbers, false, false, local)
 	t["overlaps_time"] = overlapKernel(times, false, false, around)

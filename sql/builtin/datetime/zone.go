@@ -9,7 +9,7 @@ import (
 func zones(t function.Table) {
 	t["timezone(timestamp)"], t["timezone(timestamptz)"] = t["timestamp_timestamptz"], t["timestamptz_timestamp"]
 	t["timezone(timetz)"] = function.Map1C(func(c *function.Call, u clockTZ) (clockTZ, error) {
-		return u.In(zone(c), timestamp(c.Env.Clock.Transaction())), nil
+		return u.In(c.Env.Zone(), timestamp(c.Env.Clock.Transaction())), nil
 	})
 	t["timestamp_zone"] = function.Map2C(func(c *function.Call, name string, u timestamp) (timestamp, error) {
 		if !u.IsFinite() {

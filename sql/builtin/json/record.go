@@ -99,7 +99,7 @@ func (f *filler) value(t *types.Type, mod int32, tree *jsonb.Tree, out *vector.V
 		var base []*vector.Vector
 		if old := f.within; old != nil && !old.Null(0) { // its fields are kept where the object has none
 			var err error
-			if base, err = record.Decode(old.Bytes(0), Writer{f.env}.typeByOID); err != nil {
+			if base, err = record.Decode(old.Bytes(0), Writer{f.env}.Env.TypeByOID); err != nil {
 				return err
 			}
 		}
@@ -260,7 +260,7 @@ func baseRow(c *function.Call, v *vector.Vector, i int) ([]*vector.Vector, []typ
 	if v.Null(i) {
 		return nil, nil, nil
 	}
-	return function.DecodeRow(c.Args[0], v.Bytes(i), Writer{c.Env}.typeByOID)
+	return function.DecodeRow(c.Args[0], v.Bytes(i), Writer{c.Env}.Env.TypeByOID)
 }
 
 func records(t function.Table) {
@@ -294,9 +294,7 @@ func records(t function.Table) {
 			return pgerr.New(pgerr.DatatypeMismatch, "first argument of jsonb_populate_record must be a row type")
 		}
 		err := populate.Eval(call, []*vector.Vector{vector.NewConst(args[0], i), vector.NewConst(args[1], i)}, []int32{0}, vector.New(call.Return, 1))
-		if failed, ok := err.(*vector.RowError); ok {
-			err = failed.Err
-		}
+		err = vector.WithoutRow(err)
 		vector.Of[bool](out)[i] = err == nil
 		return hardError(err)
 	})

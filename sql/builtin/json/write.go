@@ -26,12 +26,6 @@ func (w Writer) context() *format.Context {
 	return w.Env.Format
 }
 
-func (w Writer) typeByOID(oid types.OID) *types.Type {
-	if t := types.Builtin(oid); t != nil || w.Env == nil || w.Env.Names == nil {
-		return t
-	}
-	return w.Env.Names.TypeByOID(oid)
-}
 
 func (w Writer) zone() *datetime.Zone {
 	if c := w.context(); c != nil && c.Datetime != nil && c.Datetime.Zone != nil {
@@ -176,7 +170,7 @@ func (w Writer) level(dst []byte, a *array.Array, d int, next *int, pretty bool)
 }
 
 func (w Writer) record(dst []byte, v *vector.Vector, i int, t *types.Type, pretty bool) ([]byte, error) {
-	cols, err := record.Decode(v.Bytes(i), w.typeByOID)
+	cols, err := record.Decode(v.Bytes(i), w.Env.TypeByOID)
 	if err != nil {
 		return append(dst, "null"...), nil
 	}
@@ -250,7 +244,7 @@ func (w Writer) Value(v *vector.Vector, i int) ([]byte, error) {
 		next := 0
 		return w.valueLevel(a, 0, &next)
 	case t.OID == types.OIDRecord || t.Kind == types.Composite:
-		cols, err := record.Decode(v.Bytes(i), w.typeByOID)
+		cols, err := record.Decode(v.Bytes(i), w.Env.TypeByOID)
 		if err != nil {
 			return nil, err
 		}

@@ -131,15 +131,9 @@ func compareVectors(a *vector.Vector, i int, b *vector.Vector, j int) int {
 
 // fields reads a record.
 func fields(c *function.Call, t *types.Type, b []byte) (record.Operand, error) {
-	return record.DecodeOperand(t, b, func(oid types.OID) *types.Type { return typeByOID(c, oid) })
+	return record.DecodeOperand(t, b, func(oid types.OID) *types.Type { return c.Env.TypeByOID(oid) })
 }
 
-func typeByOID(c *function.Call, oid types.OID) *types.Type {
-	if t := types.Builtin(oid); t != nil || c.Env == nil || c.Env.Names == nil {
-		return t
-	}
-	return c.Env.Names.TypeByOID(oid)
-}
 
 // compareRecords orders records field by field, with nulls last. Their fields must have the same types. need names the
 // operation that those types must support.
@@ -199,7 +193,7 @@ func compareImages(c *function.Call, a, b []byte) (int, error) {
 	for k := range min(len(x), len(y)) {
 		if x[k] != y[k] {
 			return 0, pgerr.Newf(pgerr.DatatypeMismatch, "cannot compare dissimilar column types %s and %s at record column %d",
-				format.TypeName(typeByOID(c, x[k]), -1), format.TypeName(typeByOID(c, y[k]), -1), k+1)
+				format.TypeName(c.Env.TypeByOID(x[k]), -1), format.TypeName(c.Env.TypeByOID(y[k]), -1), k+1)
 		}
 	}
 	if len(x) != len(y) {

@@ -37,7 +37,7 @@ func length(typ types.OID, mod int32) (int32, bool) {
 // ofDomain takes a field of a column's type where that is a domain, or else one of the column.
 func ofDomain(inType, inColumn string) function.Impl {
 	return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-		find := func(oid types.OID) *types.Type { return typeByOID(c, oid) }
+		find := func(oid types.OID) *types.Type { return c.Env.TypeByOID(oid) }
 		field := func(arg int, name string) (*vector.Vector, error) {
 			cols, err := record.Decode(args[arg].Bytes(i), find)
 			if err != nil {

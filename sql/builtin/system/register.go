@@ -13,20 +13,13 @@ import (
 	"datapunk/types/vector"
 )
 
-// typeByOID finds any type.
-func typeByOID(c *function.Call, oid types.OID) *types.Type {
-	if t := types.Builtin(oid); t != nil || c.Env.Names == nil {
-		return t
-	}
-	return c.Env.Names.TypeByOID(oid)
-}
 
 // typeName is format_type: a user's type that is not visible gets its schema.
 func typeName(c *function.Call, oid types.OID, mod int32, given bool) string {
 	if oid == 0 {
 		return "-"
 	}
-	t := typeByOID(c, oid)
+	t := c.Env.TypeByOID(oid)
 	if t == nil {
 		return "???"
 	}
@@ -87,7 +80,7 @@ func registers(t function.Table) {
 		return mod, true, err
 	})
 	t["pg_basetype(regtype)"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (int64, bool, error) {
-		if t := typeByOID(c, oid(args[0], i)); t != nil {
+		if t := c.Env.TypeByOID(oid(args[0], i)); t != nil {
 			return int64(t.BaseType().OID), true, nil
 		}
 		return 0, false, nil

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/sql/function"
 	"datapunk/types/array"
 	"datapunk/types/format"
@@ -80,7 +81,7 @@ func ParseIdent(whole string, strict bool) ([]string, error) {
 			for end < len(s) && (identStart(s[end]) || s[end] >= '0' && s[end] <= '9' || s[end] == '$') {
 				end++
 			}
-			list, s = append(list, asciiLower(s[:end])), s[end:]
+			list, s = append(list, textutil.LowerASCII(s[:end])), s[end:]
 		default:
 			switch {
 			case !missing && s[0] == '.':
@@ -101,14 +102,4 @@ func ParseIdent(whole string, strict bool) ([]string, error) {
 		}
 		return list, nil
 	}
-}
-
-func asciiLower(s string) string {
-	b := []byte(s)
-	for i, c := range b {
-		if c >= 'A' && c <= 'Z' {
-			b[i] = c + 32
-		}
-	}
-	return string(b)
 }

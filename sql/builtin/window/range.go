@@ -133,12 +133,6 @@ func inRangeTimestamp(zone func(*function.Call) *datetime.Zone) func(c *function
 	}
 }
 
-func sessionZone(c *function.Call) *datetime.Zone {
-	if f := c.Env.Format; f != nil && f.Datetime != nil && f.Datetime.Zone != nil {
-		return f.Datetime.Zone
-	}
-	return datetime.UTC
-}
 
 func noZone(*function.Call) *datetime.Zone { return nil }
 
@@ -207,3 +201,5 @@ func inRangeMicros(value, base int64, offset datetime.Interval, sub, less bool) 
 	}
 	return inRangeInt(nil, value, base, offset.Micros, sub, less)
 }
+
+func sessionZone(c *function.Call) *datetime.Zone { return c.Env.Zone() }

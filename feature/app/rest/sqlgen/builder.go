@@ -13,6 +13,7 @@ import (
 	"datapunk/feature/app/rest/payload"
 	"datapunk/feature/app/rest/schema"
 	"datapunk/feature/app/rest/syntax"
+	"datapunk/internal/textutil"
 )
 
 // Action is what a request does.
@@ -168,20 +169,11 @@ func clause(keyword string, list []string, separator string) string {
 	return keyword + strings.Join(list, separator)
 }
 
-// commas formats a list.
-func commas[T any](list []T, format func(T) string) string {
-	parts := make([]string, len(list))
-	for i, x := range list {
-		parts[i] = format(x)
-	}
-	return strings.Join(parts, ", ")
-}
-
 func quotedName(c *schema.Column) string { return c.SQL }
 
 // arrayValue returns the input text of an array, for a parameter.
 func arrayValue(elements []string) string {
-	return "{" + commas(elements, func(e string) string {
+	return "{" + textutil.Commas(elements, func(e string) string {
 		return `"` + strings.ReplaceAll(strings.ReplaceAll(e, `\`, `\\`), `"`, `\"`) + `"`
 	}) + "}"
 }

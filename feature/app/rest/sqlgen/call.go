@@ -3,6 +3,8 @@ package sqlgen
 import (
 	"slices"
 	"strings"
+
+	"datapunk/internal/textutil"
 )
 
 // callFunction returns the query for the function's result.
@@ -12,7 +14,7 @@ func (b *builder) callFunction() string {
 	if b.Table == nil {
 		return "SELECT " + invocation + " AS " + scalar + clause(" FROM ", from, ", ")
 	}
-	return "SELECT result.*" + clause(" FROM ", append(from, invocation+" result("+commas(b.Table.Columns, quotedName)+")"), ", ")
+	return "SELECT result.*" + clause(" FROM ", append(from, invocation+" result("+textutil.Commas(b.Table.Columns, quotedName)+")"), ", ")
 }
 
 // arguments returns the arguments, and the FROM item that decodes them from JSON if one is needed.

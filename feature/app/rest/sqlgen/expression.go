@@ -7,6 +7,7 @@ import (
 
 	"datapunk/feature/app/rest/schema"
 	"datapunk/feature/app/rest/syntax"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -28,7 +29,7 @@ func (q *query) row() string {
 	if !q.derived {
 		return q.name + ".*"
 	}
-	return "ROW(" + commas(q.table.Columns, func(c *schema.Column) string { return q.column(c).sql }) + ")::" + q.table.SQL
+	return "ROW(" + textutil.Commas(q.table.Columns, func(c *schema.Column) string { return q.column(c).sql }) + ")::" + q.table.SQL
 }
 
 func (q *query) field(f syntax.Field) value {

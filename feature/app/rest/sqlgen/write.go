@@ -8,6 +8,7 @@ import (
 	"datapunk/feature/app/api"
 	"datapunk/feature/app/rest/schema"
 	"datapunk/feature/app/rest/syntax"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -15,7 +16,7 @@ import (
 func (b *builder) write(needed []*schema.Column) string {
 	q := b.newQuery(&b.Node, b.Table, b.Table.SQL)
 	target := q.from + " AS " + q.name
-	returned := cmp.Or(commas(needed, func(c *schema.Column) string { return q.column(c).sql }), "1")
+	returned := cmp.Or(textutil.Commas(needed, func(c *schema.Column) string { return q.column(c).sql }), "1")
 	if b.Action == Delete {
 		return "DELETE FROM " + target + q.requestFilters("DELETE") + " RETURNING " + returned
 	}
@@ -51,7 +52,7 @@ func (b *builder) columnsNamed(names []string) (columns []*schema.Column) {
 
 // decoded returns the FROM item that decodes the payload.
 func (b *builder) decoded(function, json string, columns []*schema.Column) string {
-	return call(function, json) + " body(" + commas(columns, func(c *schema.Column) string {
+	return call(function, json) + " body(" + textutil.Commas(columns, func(c *schema.Column) string {
 		if b.Schema.Representation(types.JSON, c.Type) != "" {
 			return c.SQL + " json"
 		}
@@ -72,7 +73,7 @@ func (b *builder) sometimesDefault(c *schema.Column) bool {
 }
 
 func (b *builder) assignments(columns []*schema.Column) string {
-	return " SET " + commas(columns, func(c *schema.Column) string {
+	return " SET " + textutil.Commas(columns, func(c *schema.Column) string {
 		if b.alwaysDefault(c) {
 			return c.SQL + " = DEFAULT"
 		}
@@ -95,13 +96,13 @@ func (b *builder) insertedRows(columns []*schema.Column) string {
 	default:
 		from = b.decoded("pg_catalog.json_to_recordset", rows, columns)
 	}
-	sql := "SELECT " + commas(columns, b.insertedValue) + " FROM " + from
+	sql := "SELECT " + textutil.Commas(columns, b.insertedValue) + " FROM " + from
 	if b.Action == Put {
 		q := b.newQuery(&b.Node, b.Table, "("+sql+")")
 		q.where = q.conditions(b.Where) // only the key: an inner embedding must not reject the new row
 		sql = q.selecting([]string{"*"})
 	}
-	return " (" + commas(columns, quotedName) + ") " + sql
+	return " (" + textutil.Commas(columns, quotedName) + ") " + sql
 }
 
 func (b *builder) insertedValue(c *schema.Column) string {
@@ -149,10 +150,10 @@ func (b *builder) onConflict(columns []*schema.Column) string {
 	if b.OnConflict != nil && b.Action != Put {
 		key = b.columnsNamed(b.OnConflict)
 	}
-	sql := " ON CONFLICT (" + commas(key, quotedName) + ") DO "
+	sql := " ON CONFLICT (" + textutil.Commas(key, quotedName) + ") DO "
 	if b.IgnoreDuplicates || len(columns) == 0 {
 		return sql + "NOTHING"
 	}
 	const count = "pg_catalog.set_config('" + UpdatedSetting + "', (pg_catalog.current_setting('" + UpdatedSetting + "')::int8 + 1)::text, true) <> ''"
-	return sql + "UPDATE SET " + commas(columns, func(c *schema.Column) string { return c.SQL + " = excluded." + c.SQL }) + " WHERE " + count
+	return sql + "UPDATE SET " + textutil.Commas(columns, func(c *schema.Column) string { return c.SQL + " = excluded." + c.SQL }) + " WHERE " + count
 }

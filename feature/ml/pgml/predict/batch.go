@@ -46,8 +46,5 @@ func predictBatch(c *function.Call, args []*vector.Vector) (function.Rows, error
 		}
 	}
 	err = predictRows(s, m, sel, decode, writeValue, results)
-	if failed, ok := err.(*vector.RowError); ok {
-		err = failed.Err
-	}
-	return ext.Rows(n, func(k int, out []*vector.Vector, i int) { out[0].Set(i, results, k) }), err
+	return ext.Rows(n, func(k int, out []*vector.Vector, i int) { out[0].Set(i, results, k) }), vector.WithoutRow(err)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 )
 
 // Corner is the shape of a buffer at a bend or an end.
@@ -106,9 +107,9 @@ func (p *pen) outline(g *geometry, distance float64) (curves [][]coord) {
 	switch {
 	case p.OneSided && len(path) > 1:
 		if distance < 0 {
-			path = reversed(path)
+			path = sliceutil.Reversed(path)
 		}
-		p.curve = reversed(path)
+		p.curve = sliceutil.Reversed(path)
 		p.add(p.offset(path[0], path[0], path[1]))
 		p.side(path)
 	case distance <= 0:
@@ -116,7 +117,7 @@ func (p *pen) outline(g *geometry, distance float64) (curves [][]coord) {
 	case len(path) == 1:
 		p.dot(path[0])
 	case closed(path) && len(path) > 3:
-		return [][]coord{p.ring(path), p.ring(reversed(path))}
+		return [][]coord{p.ring(path), p.ring(sliceutil.Reversed(path))}
 	default:
 		for range 2 {
 			p.side(path)
@@ -177,7 +178,7 @@ func (p *pen) offsetLines(path []coord) []*geometry {
 		w.addEdge(p.curve[i], c, 1, label{line: !onPath(i) && !onPath(i+1)})
 	}
 	p.cap(path[len(path)-2], last(path))
-	p.side(reversed(path))
+	p.side(sliceutil.Reversed(path))
 	p.cap(path[1], path[0])
 	w.addPath(p.close(), 0, label{weight: int32(p.hand)})
 	g := p.arrange(w)

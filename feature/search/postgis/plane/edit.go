@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 )
 
 // Rewrite replaces each LineString (ring -1) and ring of g that is not empty, and returns g. An empty result removes the path, and
@@ -97,7 +98,7 @@ func compareGeometries(a, b *geometry) int {
 func Normalize(g *geometry) *geometry {
 	if closed(g.Points) && len(g.Points) > 3 {
 		g.Points = normalRing(g.Points, true)
-	} else if back := reversed(g.Points); comparePaths(back, g.Points) < 0 {
+	} else if back := sliceutil.Reversed(g.Points); comparePaths(back, g.Points) < 0 {
 		g.Points = back
 	}
 	for i, ring := range g.Rings {

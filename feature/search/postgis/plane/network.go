@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 )
 
 // network connects lines at their ends. Line i has the ends 2i and 2i+1.
@@ -48,7 +49,7 @@ func (n *network) follow(end int, directed bool) []coord {
 	for ; end >= 0 && !n.used[end/2]; end = n.partner(end^1, directed) {
 		next := n.paths[end/2]
 		if end%2 == 1 {
-			next = reversed(next)
+			next = sliceutil.Reversed(next)
 		}
 		n.used[end/2], path, balance = true, append(path, next[1:]...), balance+1-2*(end%2)
 	}

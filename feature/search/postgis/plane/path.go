@@ -51,12 +51,6 @@ func last[T any](list []T) T        { return list[len(list)-1] }
 func closed(path []coord) bool      { return len(path) > 1 && path[0].Same2D(last(path)) }
 func distinct(path []coord) []coord { return slices.CompactFunc(slices.Clone(path), coord.Same2D) }
 
-func reversed(path []coord) []coord {
-	path = slices.Clone(path)
-	slices.Reverse(path)
-	return path
-}
-
 // Scroll returns a ring that starts at vertex i.
 func Scroll(ring []coord, i int) []coord { return slices.Concat(ring[i:len(ring)-1], ring[:i+1]) }
 

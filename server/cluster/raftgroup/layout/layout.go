@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 )
 
@@ -110,7 +111,7 @@ func (c Cluster) Relieve(node uint64) []Step {
 	p.nodes[node] = Node{ID: node, State: Drained}
 	p.placeLeaders()
 	steps, _ := p.result()
-	return where(steps, func(s Step) bool { return s.From == node })
+	return sliceutil.Filter(steps, func(s Step) bool { return s.From == node })
 }
 
 type planner struct {
@@ -133,7 +134,7 @@ func (g *draft) frozen() bool { return !g.isNew() && g.before.Leader == 0 }
 
 // swapped returns the replicas without one node and with another. Either may be 0.
 func (g Group) swapped(from, to uint64) []uint64 {
-	return where(append(slices.Clone(g.Replicas), to), func(n uint64) bool { return n != from && n != 0 })
+	return sliceutil.Filter(append(slices.Clone(g.Replicas), to), func(n uint64) bool { return n != from && n != 0 })
 }
 
 func newPlanner(c Cluster) *planner {
@@ -159,10 +160,6 @@ func (p *planner) state(node uint64) State {
 		return n.State
 	}
 	return Removed
-}
-
-func where[T any](list []T, keep func(T) bool) []T {
-	return slices.DeleteFunc(slices.Clone(list), func(x T) bool { return !keep(x) })
 }
 
 // least returns the first node with the lowest rank, or 0 if there is none.

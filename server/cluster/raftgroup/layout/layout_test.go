@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/testsize"
 	"datapunk/kv"
 )
@@ -38,7 +39,7 @@ func run(t *testing.T, c *Cluster, plan func(Cluster) ([]Step, []Group)) []Step 
 		}
 	}
 	for i, g := range c.Groups {
-		if g.Leader != want[i].Leader || len(g.Replicas) != len(want[i].Replicas) || len(where(g.Replicas, want[i].has)) != len(g.Replicas) {
+		if g.Leader != want[i].Leader || len(g.Replicas) != len(want[i].Replicas) || len(sliceutil.Filter(g.Replicas, want[i].has)) != len(g.Replicas) {
 			t.Fatalf("got %+v, want %+v", g, want[i])
 		}
 	}
@@ -169,7 +170,7 @@ func TestFailures(t *testing.T) {
 		run(t, &c, []func(Cluster) ([]Step, []Group){Cluster.Repair, Cluster.Balance}[seed%2])
 		p := newPlanner(c)
 		for _, g := range c.Groups {
-			staying := where(g.Replicas, func(n uint64) bool { return !p.state(n).leaving() })
+			staying := sliceutil.Filter(g.Replicas, func(n uint64) bool { return !p.state(n).leaving() })
 			if g.Leader != 0 && (len(g.Replicas) > c.Voters || len(staying) < min(c.Voters, len(p.usable))) {
 				t.Fatalf("seed %d: %+v in %+v", seed, g, c)
 			}

@@ -1,6 +1,10 @@
 package layout
 
-import "slices"
+import (
+	"slices"
+
+	"datapunk/internal/sliceutil"
+)
 
 // resource is what nodes should have equally many of.
 type resource interface {
@@ -47,7 +51,7 @@ func (p *planner) chain(r resource, from uint64, nodes []uint64, free bool, goal
 	seen := map[uint64]bool{from: true}
 	for queue := []*hop{{node: from}}; len(queue) > 0; queue = queue[1:] {
 		at := queue[0]
-		groups := where(p.groups, func(g *draft) bool {
+		groups := sliceutil.Filter(p.groups, func(g *draft) bool {
 			return r.holds(g, at.node) && !at.uses(g) && (!free || r.cost(g, at.node)[0] == 0)
 		})
 		slices.SortStableFunc(groups, func(a, b *draft) int { return slices.Compare(r.cost(a, at.node), r.cost(b, at.node)) })

@@ -1,5 +1,7 @@
 package layout
 
+import "datapunk/internal/sliceutil"
+
 // What speaks against a set of replicas. Each weight exceeds any sum of those below it.
 const (
 	sameRegion     = 1 << 16 // for each pair
@@ -25,7 +27,7 @@ func (p *planner) risk(nodes []uint64) (risk int64) {
 // target returns the best node for a replica in place of another, or for one more if that is 0. It is 0 if there is none.
 func (p *planner) target(g *draft, from uint64) uint64 {
 	loads := replicas{p}.loads()
-	return least(where(p.usable, func(n uint64) bool { return !g.has(n) }), func(n uint64) []int64 {
+	return least(sliceutil.Filter(p.usable, func(n uint64) bool { return !g.has(n) }), func(n uint64) []int64 {
 		return []int64{p.risk(g.swapped(from, n)), loads[n].count, loads[n].weight}
 	})
 }
@@ -43,7 +45,7 @@ func (p *planner) replicate() {
 			g.Replicas = g.swapped(0, p.target(g, 0))
 		}
 		for _, state := range []State{Removed, Lost, Drained} {
-			for _, from := range where(g.Replicas, func(n uint64) bool { return p.state(n) == state }) {
+			for _, from := range sliceutil.Filter(g.Replicas, func(n uint64) bool { return p.state(n) == state }) {
 				if to := p.target(g, from); to != 0 || state == Removed && len(g.Replicas) > 1 {
 					g.Replicas = g.swapped(from, to)
 				}
@@ -72,7 +74,7 @@ func (p *planner) movable(g *draft) bool {
 
 // diversify moves replicas as long as that lowers a group's risk.
 func (p *planner) diversify() {
-	for _, g := range where(p.groups, p.movable) {
+	for _, g := range sliceutil.Filter(p.groups, p.movable) {
 		for p.target(g, 0) != 0 {
 			loads := replicas{p}.loads()
 			moved := func(from uint64) []uint64 { return g.swapped(from, p.target(g, from)) }

@@ -3,6 +3,8 @@ package layout
 import (
 	"fmt"
 	"slices"
+
+	"datapunk/internal/sliceutil"
 )
 
 // result returns the steps, new groups first, and the groups after them.
@@ -27,7 +29,7 @@ func (p *planner) steps(g *draft) (steps []Step) {
 			now.Leader = g.Leader
 		}
 		// Replicas that do not answer go first, and each is replaced within its region if possible.
-		out, in := where(now.Replicas, func(n uint64) bool { return !g.has(n) }), where(g.Replicas, func(n uint64) bool { return !now.has(n) })
+		out, in := sliceutil.Filter(now.Replicas, func(n uint64) bool { return !g.has(n) }), sliceutil.Filter(g.Replicas, func(n uint64) bool { return !now.has(n) })
 		from := least(out, func(n uint64) []int64 { return []int64{bit(n == now.Leader), -int64(p.state(n))} })
 		to := least(in, func(n uint64) []int64 {
 			return []int64{bit(from == now.Leader && n != g.Leader), p.risk(now.swapped(from, n))}
