@@ -9,6 +9,7 @@ import (
 
 	"datapunk/internal/omitted"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // suffix is that of control files.
@@ -28,12 +29,9 @@ type folder string
 
 func (f folder) read(name string) ([]byte, error) { return os.ReadFile(filepath.Join(string(f), name)) }
 
-func (f folder) list() (names []string) {
+func (f folder) list() []string {
 	entries, _ := os.ReadDir(string(f)) // one that cannot be read has no extensions
-	for _, e := range entries {
-		names = append(names, e.Name())
-	}
-	return names
+	return sliceutil.Map(entries, os.DirEntry.Name)
 }
 
 // ParsePath reads a list of directories, with colons between them. $system stands for what is built in.

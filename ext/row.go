@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -161,10 +162,7 @@ func rowFunction(convert func(*format.Context, []*vector.Vector, int) Row, run f
 		if !ok {
 			return SetValue(c.Env.Format, out, i, result)
 		}
-		var fields []*vector.Vector
-		for _, f := range c.Func.Results() {
-			fields = append(fields, vector.New(f.Type, 1))
-		}
+		fields := sliceutil.Map(c.Func.Results(), func(f types.Field) *vector.Vector { return vector.New(f.Type, 1) })
 		if err := setRow(c.Env.Format, fields, 0, row); err != nil {
 			return err
 		}

@@ -1,7 +1,9 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -109,9 +111,7 @@ func (a *asker) condition(t named, most int) string {
 		case 2:
 			on, rest, _ := strings.Cut(on, " and ")
 			key, outer, _ := strings.Cut(on, " = ")
-			if rest == "" {
-				rest = "true"
-			}
+			rest = cmp.Or(rest, "true")
 			return fmt.Sprintf("%s in (select %s from %s %s where %s)", outer, key, other.table, other.name, rest)
 		}
 		return fmt.Sprintf("exists (select from %s %s where %s)", other.table, other.name, on)
@@ -122,10 +122,7 @@ func (a *asker) condition(t named, most int) string {
 // question is a statement whose rows have one order.
 func (a *asker) question() string {
 	a.used = 0
-	var all []string
-	for name := range tables {
-		all = append(all, name)
-	}
+	all := slices.Collect(maps.Keys(tables))
 	slices.Sort(all)
 	list := []named{a.named(a.one(all...))}
 	from := list[0].table + " " + list[0].name

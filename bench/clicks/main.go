@@ -16,6 +16,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"datapunk/internal/sliceutil"
 )
 
 func main() {
@@ -23,10 +25,7 @@ func main() {
 	rows := flag.Int("rows", 5_000_000, "rows to write")
 	flag.Parse()
 	if *schema {
-		var list []string
-		for _, c := range columns {
-			list = append(list, fmt.Sprintf("\t%s %s NOT NULL", c.name, c.kind))
-		}
+		list := sliceutil.Map(columns, func(c column) string { return fmt.Sprintf("\t%s %s NOT NULL", c.name, c.kind) })
 		fmt.Printf("CREATE TABLE hits (\n%s\n);\n", strings.Join(list, ",\n"))
 		return
 	}

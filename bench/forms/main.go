@@ -20,6 +20,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/internal/sliceutil"
 )
 
 var (
@@ -205,10 +207,7 @@ func written(r *pgconn.Result) string {
 	} else if r.Err != nil {
 		return r.Err.Error()
 	}
-	var rows []string
-	for _, row := range r.Rows {
-		rows = append(rows, fmt.Sprintf("%q", row))
-	}
+	rows := sliceutil.Map(r.Rows, func(row [][]byte) string { return fmt.Sprintf("%q", row) })
 	slices.Sort(rows)
 	return fmt.Sprint(r.CommandTag, rows)
 }

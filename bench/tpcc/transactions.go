@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+
+	"datapunk/internal/sliceutil"
 )
 
 // terminal is one client, who works for one warehouse. Its statements are prepared when they first run.
@@ -102,10 +104,7 @@ func (t *terminal) newOrder(ctx context.Context, tx pgx.Tx) error {
 
 // prices looks up what the lines' items cost.
 func (t *terminal) prices(ctx context.Context, tx pgx.Tx, lines []line) error {
-	var args []any
-	for _, l := range lines {
-		args = append(args, l.item)
-	}
+	args := sliceutil.Map(lines, func(l line) any { return l.item })
 	rows, err := tx.Query(ctx, "SELECT i_id, i_price, i_name, i_data FROM item WHERE i_id IN ("+list(len(lines), 1, 0, "")+")", args...)
 	if err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 	"datapunk/index/inverted"
 	"datapunk/index/opclass"
 	"datapunk/index/ranked"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/keycodec"
@@ -179,8 +180,6 @@ func Open(x *desc.Relation, keys []index.Key, excludes bool) index.Index {
 	}
 	d := index.Def{Prefix: kv.StoragePrefix(nil, kv.StorageID(x.Storage)), Keys: keys, Unique: x.Index.Unique && x.Index.Immediate, NullsEqual: x.Index.NullsEqual,
 		Excludes: excludes, Name: x.Name, Options: x.Options}
-	for _, n := range x.Index.Include {
-		d.Covered = append(d.Covered, int(n)-1)
-	}
+	d.Covered = sliceutil.Map(x.Index.Include, func(n int16) int { return int(n) - 1 })
 	return kind.Open(d)
 }

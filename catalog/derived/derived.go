@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -84,11 +85,7 @@ func Sources(s catalog.Snapshot, r *desc.Relation) []Edge {
 		case ErrorTable:
 			return errorSources(s, r)
 		}
-		var edges []Edge
-		for _, parent := range r.Parents {
-			edges = append(edges, Edge{Kind: kind, From: s.Relation(parent)})
-		}
-		return edges
+		return sliceutil.Map(r.Parents, func(parent types.OID) Edge { return Edge{Kind: kind, From: s.Relation(parent)} })
 	}).([]Edge)
 }
 

@@ -27,6 +27,5 @@ func (c *Collation) Needs() []Need { return []Need{c.needsSchema()} }
 
 // Duplicate returns a mutable copy.
 func (c *Collation) Duplicate() PlacedObject {
-	d := *c
-	return &d
+	return new(*c)
 }

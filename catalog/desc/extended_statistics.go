@@ -43,8 +43,7 @@ func (o *StatisticsObject) Lookup() Lookup { return o.lookup(ClassStatisticsObje
 
 // Duplicate returns a mutable copy, which shares its lists with the original.
 func (o *StatisticsObject) Duplicate() PlacedObject {
-	c := *o
-	return &c
+	return new(*o)
 }
 
 // Needs returns the schema and the columns. Dropping any of the columns drops the object.

@@ -37,8 +37,7 @@ func (w *ForeignWrapper) Needs() []Need {
 
 // Copy returns a mutable copy, which shares its options with the original.
 func (w *ForeignWrapper) Copy() PlainObject {
-	c := *w
-	return &c
+	return new(*w)
 }
 
 // ForeignServer is a foreign server (pg_foreign_server).
@@ -63,8 +62,7 @@ func (s *ForeignServer) Needs() []Need {
 
 // Copy returns a mutable copy, which shares its options with the original.
 func (s *ForeignServer) Copy() PlainObject {
-	c := *s
-	return &c
+	return new(*s)
 }
 
 // ForeignSource is the server and the options of a foreign table (pg_foreign_table).

@@ -25,8 +25,7 @@ func (c *Conversion) Needs() []Need { return []Need{c.needsSchema()} }
 
 // Duplicate returns a mutable copy.
 func (c *Conversion) Duplicate() PlacedObject {
-	d := *c
-	return &d
+	return new(*c)
 }
 
 // SearchParser is a text search parser (pg_ts_parser). It tokenizes like the built-in one.
@@ -46,8 +45,7 @@ func (p *SearchParser) Needs() []Need { return []Need{p.needsSchema()} }
 
 // Duplicate returns a mutable copy.
 func (p *SearchParser) Duplicate() PlacedObject {
-	c := *p
-	return &c
+	return new(*p)
 }
 
 // AccessMethod is a row of pg_am: a table access method, which stores rows as heap does, or an extension's index access method.
@@ -68,6 +66,5 @@ func (m *AccessMethod) Needs() []Need { return appendUserDependencies(nil, Class
 
 // Copy returns a mutable copy.
 func (m *AccessMethod) Copy() PlainObject {
-	c := *m
-	return &c
+	return new(*m)
 }

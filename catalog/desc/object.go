@@ -6,6 +6,7 @@
 package desc
 
 import (
+	"cmp"
 	"strconv"
 
 	"datapunk/internal/ctype"
@@ -115,10 +116,7 @@ const (
 
 // Deptype returns the letter that pg_depend shows.
 func (n Need) Deptype() NeedKind {
-	if n.Kind == 0 {
-		return Normal
-	}
-	return n.Kind
+	return cmp.Or(n.Kind, Normal)
 }
 
 // Grant is an ACL entry (aclitem): the privileges that Grantor has granted to Grantee, which is 0 for PUBLIC. Options are the

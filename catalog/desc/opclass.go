@@ -1,6 +1,9 @@
 package desc
 
-import "datapunk/types"
+import (
+	"datapunk/internal/sliceutil"
+	"datapunk/types"
+)
 
 // OperatorFamily is a user-defined operator family (pg_opfamily), with its loose members: those that belong to none of its
 // classes.
@@ -64,10 +67,7 @@ func (f *OperatorFamily) Needs() []Need {
 		class   types.OID
 		members []FamilyMember
 	}{{ClassOperator, f.Operators}, {ClassProc, f.Functions}} {
-		var objects []types.OID
-		for _, m := range list.members {
-			objects = append(objects, m.Object)
-		}
+		objects := sliceutil.Map(list.members, func(m FamilyMember) types.OID { return m.Object })
 		needs = appendUserDependencies(needs, list.class, objects...)
 	}
 	return needs

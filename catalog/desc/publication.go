@@ -35,8 +35,7 @@ func (p *Publication) Needs() []Need { return nil }
 
 // Copy returns a mutable copy.
 func (p *Publication) Copy() PlainObject {
-	c := *p
-	return &c
+	return new(*p)
 }
 
 // PublicationTable is a table of a publication (pg_publication_rel).

@@ -596,16 +596,13 @@ func (r *Relation) Clone() *Relation {
 		c.Index = &x
 	}
 	if r.View != nil {
-		x := *r.View
-		c.View = &x
+		c.View = new(*r.View)
 	}
 	if r.Sequence != nil {
-		x := *r.Sequence
-		c.Sequence = &x
+		c.Sequence = new(*r.Sequence)
 	}
 	if r.Owned != nil {
-		x := *r.Owned
-		c.Owned = &x
+		c.Owned = new(*r.Owned)
 	}
 	return &c
 }

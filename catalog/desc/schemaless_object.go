@@ -48,6 +48,5 @@ func (e *EventTrigger) Needs() []Need {
 
 // Copy returns a mutable copy.
 func (e *EventTrigger) Copy() PlainObject {
-	c := *e
-	return &c
+	return new(*e)
 }

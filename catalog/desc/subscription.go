@@ -45,8 +45,7 @@ func (s *Subscription) Needs() []Need { return nil }
 
 // Copy returns a mutable copy.
 func (s *Subscription) Copy() PlainObject {
-	c := *s
-	return &c
+	return new(*s)
 }
 
 // Origin returns the name of the replication origin that tracks the subscription's progress.

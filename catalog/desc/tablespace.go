@@ -20,6 +20,5 @@ func (t *Tablespace) Needs() []Need { return nil }
 
 // Copy returns a mutable copy, which shares its options with the original.
 func (t *Tablespace) Copy() PlainObject {
-	c := *t
-	return &c
+	return new(*t)
 }

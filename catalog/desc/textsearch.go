@@ -71,8 +71,7 @@ func (d *SearchDictionary) Needs() []Need {
 
 // Duplicate returns a mutable copy, which shares its options with the original.
 func (d *SearchDictionary) Duplicate() PlacedObject {
-	c := *d
-	return &c
+	return new(*d)
 }
 
 // SearchTemplate is a text search template that an extension provides (pg_ts_template).
@@ -96,6 +95,5 @@ func (t *SearchTemplate) Needs() []Need {
 
 // Duplicate returns a mutable copy.
 func (t *SearchTemplate) Duplicate() PlacedObject {
-	c := *t
-	return &c
+	return new(*t)
 }

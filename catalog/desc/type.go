@@ -157,12 +157,10 @@ func (t *Type) Clone() *Type {
 		c.Domain = &d
 	}
 	if t.Base != nil {
-		b := *t.Base
-		c.Base = &b
+		c.Base = new(*t.Base)
 	}
 	if t.Range != nil {
-		r := *t.Range
-		c.Range = &r
+		c.Range = new(*t.Range)
 	}
 	return &c
 }

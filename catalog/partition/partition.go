@@ -22,6 +22,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/keycodec"
 	"datapunk/types/vector"
@@ -303,11 +304,7 @@ func (s *Scheme) arranged() (order []types.OID, places map[types.OID]int) {
 
 // Moduli returns the distinct moduli of the hash partitions, in order.
 func (s *Scheme) Moduli() []int32 {
-	var out []int32
-	for _, m := range s.moduli {
-		out = append(out, int32(m))
-	}
-	return out
+	return sliceutil.Map(s.moduli, func(m uint64) int32 { return int32(m) })
 }
 
 // HashSeed is the seed for hashing each value of a key (PostgreSQL's HASH_PARTITION_SEED).

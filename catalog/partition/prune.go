@@ -55,9 +55,7 @@ func (a Spans) And(b Spans) Spans {
 		} else {
 			i++
 		}
-		if one.Value == nil {
-			one.Value = y.Value
-		}
+		one.Value = cmp.Or(one.Value, y.Value)
 		if bytes.Compare(one.From, one.To) < 0 {
 			out = append(out, one)
 		}

@@ -6,6 +6,8 @@ import (
 	"math"
 	"slices"
 	"strings"
+
+	"datapunk/internal/sliceutil"
 )
 
 // Ranges is a set of keys. Its ranges are sorted, and neither overlap nor touch. No method changes its receiver.
@@ -76,10 +78,7 @@ func (s Ranges) Coarsen(n int) Ranges {
 
 // String returns the form that ParseRanges reads, such as "1..5 8..9".
 func (s Ranges) String() string {
-	parts := make([]string, len(s))
-	for i, r := range s {
-		parts[i] = fmt.Sprint(r.First, "..", r.Last)
-	}
+	parts := sliceutil.Map(s, func(r Range) string { return fmt.Sprint(r.First, "..", r.Last) })
 	return strings.Join(parts, " ")
 }
 

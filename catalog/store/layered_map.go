@@ -3,6 +3,8 @@ package store
 import (
 	"iter"
 	"maps"
+
+	"datapunk/internal/maputil"
 )
 
 // layered is a copy-on-write map: an immutable base that clones share, and a private layer of changes. A clone copies only the
@@ -33,10 +35,7 @@ func (m *layered[K, V]) at(k K) V {
 }
 
 func (m *layered[K, V]) set(k K, v V) {
-	if m.top == nil {
-		m.top = map[K]upper[V]{}
-	}
-	m.top[k] = upper[V]{value: v}
+	maputil.Put(&m.top, k, upper[V]{value: v})
 }
 
 func (m *layered[K, V]) remove(k K) {
@@ -44,10 +43,7 @@ func (m *layered[K, V]) remove(k K) {
 		delete(m.top, k)
 		return
 	}
-	if m.top == nil {
-		m.top = map[K]upper[V]{}
-	}
-	m.top[k] = upper[V]{gone: true}
+	maputil.Put(&m.top, k, upper[V]{gone: true})
 }
 
 // fewChanges is the size up to which the top layer is never merged into the base.

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -107,12 +108,7 @@ func (c *stamping) object(o desc.Object) (tracked bool) {
 
 // typeDependents stamps the dependents of a type or row type, and of its array type.
 func (c *stamping) typeDependents(o desc.Object) (tracked bool) {
-	for _, oid := range typesOf(o) {
-		if !c.dependents(desc.ID{Class: desc.ClassType, OID: oid}) {
-			return false
-		}
-	}
-	return true
+	return sliceutil.All(typesOf(o), func(oid types.OID) bool { return c.dependents(desc.ID{Class: desc.ClassType, OID: oid}) })
 }
 
 // dependents stamps the objects that need a type or routine.

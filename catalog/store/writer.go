@@ -357,12 +357,7 @@ func (s *Store) Clone(ctx context.Context, txn kv.Txn, from catalog.Snapshot, to
 }
 
 func (s *Store) isSystem(o desc.Object) bool {
-	for _, x := range s.system {
-		if x == o {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(s.system, func(x desc.Object) bool { return x == o })
 }
 
 // DropDatabase removes a dropped database's objects.

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system/views"
 	"datapunk/internal/compat"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -33,10 +34,7 @@ func levelQuery(view, base *desc.Relation) string {
 	if base != nil {
 		query = strings.Replace(query, "FROM previous", "FROM ("+base.ShapeAt(view.Level).View.Query+") previous", 1)
 	}
-	names := make([]string, len(view.Columns))
-	for i, c := range view.Columns {
-		names[i] = `"` + c.Name + `"`
-	}
+	names := sliceutil.Map(view.Columns, func(c desc.Column) string { return `"` + c.Name + `"` })
 	return "SELECT " + strings.Join(names, ", ") + " FROM (" + query + ") q"
 }
 
@@ -57,9 +55,7 @@ func valuePlaces(base, shape *desc.Relation) (places []int, count int) {
 			}
 		}
 	}
-	for _, c := range shape.Columns {
-		places = append(places, place(c))
-	}
+	places = sliceutil.Map(shape.Columns, place)
 	return places, len(values)
 }
 

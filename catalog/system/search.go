@@ -1,6 +1,7 @@
 package system
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -126,10 +127,7 @@ func addSearch(r *Rows, s *Source, table string) {
 	case "pg_ts_config_map":
 		for o := range s.All(desc.ClassTSConfig) {
 			c := o.(*desc.SearchConfig)
-			var kinds []int
-			for kind := range c.Dictionaries {
-				kinds = append(kinds, kind)
-			}
+			kinds := slices.Collect(maps.Keys(c.Dictionaries))
 			slices.Sort(kinds)
 			for _, kind := range kinds {
 				for i, d := range c.Dictionaries[kind] {

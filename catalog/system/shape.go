@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/system/views"
 	"datapunk/catalog/token"
 	"datapunk/internal/compat"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -94,9 +95,7 @@ func number(s string) int {
 
 func load() *shape {
 	s := &shape{named: map[string]*desc.Relation{}, shared: map[types.OID]bool{}, defaults: map[types.OID]string{}, domainDefs: map[types.OID]*desc.DomainDef{}}
-	for _, x := range schemas {
-		s.objects = append(s.objects, x)
-	}
+	s.objects = sliceutil.Map(schemas, func(x *desc.Schema) desc.Object { return x })
 	s.loadDomains()
 	first := map[types.OID]*desc.Relation{}
 	for level := range compat.Count {

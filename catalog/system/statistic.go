@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -94,10 +95,7 @@ func statisticsObjects() Table {
 			if x.Target != nil {
 				target = int(*x.Target)
 			}
-			var exprs []string
-			for _, e := range x.Exprs {
-				exprs = append(exprs, e.Expr)
-			}
+			exprs := sliceutil.Map(x.Exprs, func(e desc.StatisticsExpr) string { return e.Expr })
 			r.Add(x.OID, x.Relation, x.Name, x.Schema, x.Owner, target, append([]int16{}, x.Columns...), strings.Split(x.Kinds, ""), orNull(strings.Join(exprs, ", ")),
 				statisticsTarget(x.Target))
 		}
@@ -137,10 +135,7 @@ const pgStatistic types.OID = 2619
 
 // statisticRows begins rows of pg_statistic.
 func (s *Source) statisticRows() *Rows {
-	var cols []*types.Type
-	for _, c := range s.Relation(pgStatistic).Columns {
-		cols = append(cols, s.Type(c.Type))
-	}
+	cols := sliceutil.Map(s.Relation(pgStatistic).Columns, func(c desc.Column) *types.Type { return s.Type(c.Type) })
 	return newRows(cols, nil)
 }
 

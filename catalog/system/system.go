@@ -21,6 +21,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -140,9 +141,7 @@ func New(tables ...Table) *Catalog {
 		for _, shape := range append([]*desc.Relation{rel}, rel.Shapes...) {
 			t := &table{Table: byName[rel.Name], rel: shape}
 			t.places, t.width = valuePlaces(rel, shape)
-			for _, col := range shape.Columns {
-				t.cols = append(t.cols, columnType(col.Type))
-			}
+			t.cols = sliceutil.Map(shape.Columns, func(col desc.Column) *types.Type { return columnType(col.Type) })
 			c.tables[shapeID{rel.OID, shape.Level}] = t
 		}
 	}

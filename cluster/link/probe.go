@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"datapunk/internal/sliceutil"
 )
 
 // On a link for Probe the accepting node speaks first, with an empty message, and answers each ping with another. A ping lists the
@@ -39,9 +41,7 @@ func (r *Router) ping(ctx context.Context, probe *Conn) bool {
 	defer context.AfterFunc(ctx, func() { probe.Close() })()
 	var relays []uint64
 	r.mu.Lock()
-	for _, p := range r.paths[probe.Peer] {
-		relays = append(relays, p.via)
-	}
+	relays = sliceutil.Map(r.paths[probe.Peer], func(p *path) uint64 { return p.via })
 	r.mu.Unlock()
 	if Send(probe, relays) != nil {
 		return false

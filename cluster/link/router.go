@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"datapunk/internal/clock"
+	"datapunk/internal/sliceutil"
 )
 
 const (
@@ -80,13 +81,8 @@ func (r *Router) current(peer uint64) *path {
 }
 
 // Relayed returns the members that this node reaches only through another, in order.
-func (r *Router) Relayed() (peers []uint64) {
-	for _, id := range r.Members() {
-		if r.current(id).via != 0 {
-			peers = append(peers, id)
-		}
-	}
-	return peers
+func (r *Router) Relayed() []uint64 {
+	return sliceutil.Filter(r.Members(), func(id uint64) bool { return r.current(id).via != 0 })
 }
 
 // Dial is End.Dial on the current path to a member. If that path is given up meanwhile, it takes the next.

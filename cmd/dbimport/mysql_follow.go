@@ -15,6 +15,7 @@ import (
 	"datapunk/ingest/mysqllex"
 	"datapunk/ingest/mysqlschema"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // stateTable has a row for each followed database. Only the run that the row names may apply changes.
@@ -49,10 +50,7 @@ type storedTable struct {
 }
 
 func storedTables(r binlog.Request) string {
-	var list []storedTable
-	for _, name := range r.Tables {
-		list = append(list, storedTable{name, r.States[name]})
-	}
+	list := sliceutil.Map(r.Tables, func(name mysqllex.Name) storedTable { return storedTable{name, r.States[name]} })
 	text, _ := json.Marshal(list)
 	return string(text)
 }

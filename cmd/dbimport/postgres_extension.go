@@ -2,6 +2,7 @@ package dbimport
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -50,10 +51,5 @@ func (p *postgresImport) skipExtension(object string) (bool, error) {
 
 // ofSkippedExtension reports whether an object is the comment or the privileges of a skipped extension or one of its members.
 func (p *postgresImport) ofSkippedExtension(object string) bool {
-	for _, pattern := range p.skipped {
-		if pattern.MatchString(object) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p.skipped, func(pattern *regexp.Regexp) bool { return pattern.MatchString(object) })
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // session is a connection to the target, or to a PostgreSQL source.
@@ -74,16 +75,10 @@ func (s *session) exec(statements ...string) (err error) {
 
 // query returns rows as text, with "" for null.
 func (s *session) query(sql string, args ...string) (rows [][]string, _ error) {
-	values := make([][]byte, len(args))
-	for i, arg := range args {
-		values[i] = []byte(arg)
-	}
+	values := sliceutil.Map(args, func(arg string) []byte { return []byte(arg) })
 	result := s.conn.ExecParams(s.ctx, sql, values, nil, nil, nil).Read()
 	for _, row := range result.Rows {
-		texts := make([]string, len(row))
-		for i, value := range row {
-			texts[i] = string(value)
-		}
+		texts := sliceutil.Map(row, func(value []byte) string { return string(value) })
 		rows = append(rows, texts)
 	}
 	return rows, result.Err

@@ -15,6 +15,7 @@ import (
 	_ "github.com/mattn/go-sqlite3" // the driver
 
 	"datapunk/ingest/mysqlschema"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/sqlscan"
 )
 
@@ -89,10 +90,7 @@ func (s *sqliteImport) scan(query string, args []any, use func([]any) error) err
 // query returns rows as text, with "" for null.
 func (s *sqliteImport) query(query string, args ...any) (rows [][]string, err error) {
 	err = s.scan(query, args, func(values []any) error {
-		row := make([]string, len(values))
-		for i, v := range values {
-			row[i] = sqliteText(v)
-		}
+		row := sliceutil.Map(values, sqliteText)
 		rows = append(rows, row)
 		return nil
 	})

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"datapunk/ingest/mysqllex"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/sqlscan"
 	"datapunk/types/format"
 )
@@ -37,10 +38,7 @@ func unquote(token string) string {
 }
 
 func spell(tokens mysqllex.Tokens) string {
-	texts := make([]string, len(tokens))
-	for i, token := range tokens {
-		texts[i] = token.Text
-	}
+	texts := sliceutil.Map(tokens, func(token mysqllex.Token) string { return token.Text })
 	return strings.Join(texts, " ")
 }
 

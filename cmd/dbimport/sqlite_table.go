@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"datapunk/ingest/mysqllex"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/sqlscan"
 )
 
@@ -33,19 +34,11 @@ type sqliteColumn struct {
 func (c *sqliteColumn) typeName() string { return c.candidates[0].name }
 
 func findColumn(columns []*sqliteColumn, name string) *sqliteColumn {
-	for _, c := range columns {
-		if sqlscan.Fold(c.source) == sqlscan.Fold(name) {
-			return c
-		}
-	}
-	return nil
+	return sliceutil.First(columns, func(c *sqliteColumn) bool { return sqlscan.Fold(c.source) == sqlscan.Fold(name) })
 }
 
 func columnList(columns []*sqliteColumn) string {
-	names := make([]string, len(columns))
-	for i, c := range columns {
-		names[i] = c.name
-	}
+	names := sliceutil.Map(columns, func(c *sqliteColumn) string { return c.name })
 	return strings.Join(names, ", ")
 }
 
@@ -70,10 +63,7 @@ func (s *sqliteImport) readColumns(t *sqliteTable) error {
 
 // scanRows uses the unary plus to keep the driver from converting by the declared type.
 func (s *sqliteImport) scanRows(t *sqliteTable, use func([]any) error) error {
-	list := make([]string, len(t.columns))
-	for i, c := range t.columns {
-		list[i] = "+" + quoteName(c.source)
-	}
+	list := sliceutil.Map(t.columns, func(c *sqliteColumn) string { return "+" + quoteName(c.source) })
 	return s.scan("SELECT "+strings.Join(list, ", ")+" FROM "+quoteName(t.source), nil, use)
 }
 
@@ -155,9 +145,7 @@ func (s *sqliteImport) copyTable(t *sqliteTable) error {
 		return err
 	}
 	var sum checksum // of all columns, including generated ones
-	for _, c := range t.columns {
-		sum.normalizers = append(sum.normalizers, c.candidates[0].normalize)
-	}
+	sum.normalizers = sliceutil.Map(t.columns, func(c *sqliteColumn) normalizer { return c.candidates[0].normalize })
 	stored := slices.DeleteFunc(slices.Clone(t.columns), func(c *sqliteColumn) bool { return c.generated != "" })
 	in := s.target.startCopy(t.name, columnList(stored), new(checksum))
 	var all, sent []byte

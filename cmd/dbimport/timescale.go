@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 )
 
@@ -234,10 +235,7 @@ func (p *postgresImport) openSnapshot() (err error) {
 	if p.scripts[0], p.scripts[1], err = p.dumpScripts(); err != nil {
 		return err
 	}
-	var names []string
-	for _, h := range p.selectedHypertables() {
-		names = append(names, h.name)
-	}
+	names := sliceutil.Map(p.selectedHypertables(), func(h *hypertable) string { return h.name })
 	return inOrder(func() error { return p.source.exec("COMMIT") }, func() error { return p.readSnapshot(names) })
 }
 

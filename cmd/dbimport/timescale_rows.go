@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 )
 
@@ -103,10 +104,7 @@ func (p *postgresImport) copyAggregates() error {
 		} else if err := p.copyBuckets(h); err != nil {
 			return err
 		}
-		var chunks []string
-		for _, c := range a.source.chunks {
-			chunks = append(chunks, "["+c.start+","+c.end+"]")
-		}
+		chunks := sliceutil.Map(a.source.chunks, func(c chunk) string { return "[" + c.start + "," + c.end + "]" })
 		finish = append(finish, fmt.Sprintf("SELECT _timescaledb_functions.import_state(%s, %s, '[%s]')", literal(a.name), literal(a.invalid), strings.Join(chunks, ",")))
 		if a.realTime {
 			finish = append(finish, "ALTER MATERIALIZED VIEW "+a.name+" SET (timescaledb.materialized_only = false)")

@@ -9,6 +9,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/rivo/uniseg"
+
+	"datapunk/internal/sliceutil"
 )
 
 func blanks(n int) string { return strings.Repeat(" ", max(n, 0)) }
@@ -113,10 +115,7 @@ func (p *printer) writeAligned() {
 	for i, row := range p.rows {
 		rows[i] = p.layout(row)
 	}
-	var parts []string
-	for _, w := range p.widths {
-		parts = append(parts, dashes(w))
-	}
+	parts := sliceutil.Map(p.widths, dashes)
 	rule, writeRow := strings.Join(parts, "-+-"), p.writePlainRow
 	if p.style.format == "aligned" {
 		rule, writeRow = "-"+rule+"-", p.writeRow

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"time"
 	"unicode"
+
+	"datapunk/internal/sliceutil"
 )
 
 const (
@@ -223,7 +225,7 @@ func (s *Shell) columnNames(word string, tokens []string) []string {
 
 // lookup returns a query's first column, or nothing if it fails. Inside a transaction it uses another connection, because a
 // query would fix the transaction's snapshot, and an error would abort it.
-func (s *Shell) lookup(sql string) (names []string) {
+func (s *Shell) lookup(sql string) []string {
 	if own := s.conn; own.TxStatus() != idle {
 		ctx, cancel := context.WithTimeout(s.ctx, completionTimeout)
 		defer cancel()
@@ -239,8 +241,5 @@ func (s *Shell) lookup(sql string) (names []string) {
 	}
 	defer time.AfterFunc(completionTimeout, s.cancel).Stop()
 	t, _ := s.catalog(sql)
-	for _, row := range t.rows {
-		names = append(names, row[0].text)
-	}
-	return names
+	return sliceutil.Map(t.rows, func(row []cell) string { return row[0].text })
 }

@@ -164,10 +164,8 @@ func number(data []byte) (int, []byte) {
 func (q *Queue) Duties() iter.Seq[*op.Duty] {
 	return func(yield func(*op.Duty) bool) {
 		for _, b := range slices.Concat([]block{q.first, q.last}, q.middle) {
-			for _, duty := range b.duties {
-				if !yield(duty) {
-					return
-				}
+			if slices.ContainsFunc(b.duties, func(duty *op.Duty) bool { return !yield(duty) }) {
+				return
 			}
 		}
 	}
@@ -199,10 +197,8 @@ func (q *Queue) Upcoming(duty *op.Duty, taken []byte) iter.Seq[[]byte] {
 		if !yield(taken) || !within(q.first) {
 			return
 		}
-		for _, b := range q.middle {
-			if !within(b) {
-				return
-			}
+		if slices.ContainsFunc(q.middle, func(b block) bool { return !within(b) }) {
+			return
 		}
 		within(q.last)
 	}

@@ -25,6 +25,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -84,9 +85,7 @@ type call struct {
 func New(env *op.Env, node *plan.Aggregate, in op.Operator) (*Aggregate, error) {
 	a := &Aggregate{env: env, node: node, in: in, width: len(node.Input.Output())}
 	layout := plan.Layout(node.Input.Output())
-	for _, c := range node.Input.Output() {
-		a.types = append(a.types, c.T)
-	}
+	a.types = sliceutil.Map(node.Input.Output(), func(c plan.Column) *types.Type { return c.T })
 	for _, e := range append(append([]expr.Expr(nil), node.Keys...), node.Dependent...) {
 		if c, ok := e.(*expr.Column); ok {
 			if place, ok := layout[c.ID]; ok {

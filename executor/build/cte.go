@@ -5,6 +5,7 @@ import (
 	"datapunk/executor/scan"
 	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -97,10 +98,7 @@ func (k *cte) begin() {
 	if n := len(k.parts); n > 0 {
 		k.rows += k.parts[n-1].Len()
 	}
-	var columns []*types.Type
-	for _, c := range k.node.Root.Output() {
-		columns = append(columns, c.T)
-	}
+	columns := sliceutil.Map(k.node.Root.Output(), func(c plan.Column) *types.Type { return c.T })
 	k.parts, k.open = append(k.parts, k.b.Env.Space.NewRows(spill.Kept, columns)), true
 }
 

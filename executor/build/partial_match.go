@@ -5,6 +5,7 @@ import (
 
 	"datapunk/executor/hash"
 	"datapunk/executor/spill"
+	"datapunk/internal/maputil"
 	"datapunk/types/vector"
 )
 
@@ -93,10 +94,7 @@ func (s *hashedSubplan) PartialMatches(keys []*vector.Vector, n int, sel []int32
 // indexPartial builds the partialIndex for a mask.
 func (s *hashedSubplan) indexPartial(m nullMask) error {
 	x := &partialIndex{masks: map[nullMask]bool{}, memory: s.b.Env.Space.Hashing()}
-	if s.partial == nil {
-		s.partial = map[nullMask]*partialIndex{}
-	}
-	s.partial[m] = x
+	maputil.Put(&s.partial, m, x)
 	if m != 0 && s.spilled != nil {
 		return nil
 	}

@@ -4,13 +4,14 @@ import (
 	"slices"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/executor/utility"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/parser"
 	"datapunk/types/charset"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // Options are the options of a COPY in text, CSV or binary format.
@@ -80,10 +81,7 @@ func ReadOptions(list []Option) (*Options, error) {
 	for _, o := range list {
 		arg := pg.MakeStrNode(o.Value)
 		if o.Columns != nil {
-			var names []*pg.Node
-			for _, name := range o.Columns {
-				names = append(names, pg.MakeStrNode(name))
-			}
+			names := sliceutil.Map(o.Columns, pg.MakeStrNode)
 			arg = pg.MakeListNode(names)
 		}
 		nodes = append(nodes, pg.MakeSimpleDefElemNode(o.Name, arg, -1))
@@ -249,9 +247,7 @@ func columnList(sql string, d *pg.DefElem) (names []string, all bool, err error)
 		return nil, false, pgerr.Newf(pgerr.InvalidParameterValue, "argument to option \"%s\" must be a list of column names", d.Defname).
 			At(parser.Position(sql, int(d.Location)))
 	}
-	for _, item := range d.Arg.GetList().GetItems() {
-		names = append(names, item.GetString_().GetSval())
-	}
+	names = sliceutil.Map(d.Arg.GetList().GetItems(), func(item *pg.Node) string { return item.GetString_().GetSval() })
 	return names, all, nil
 }
 

@@ -309,12 +309,7 @@ func mentionsColumn(stored string, n int16) bool {
 }
 
 func needsColumn(v *desc.Relation, table types.OID, n int16) bool {
-	for _, d := range v.Depends {
-		if d.On.OID == table && d.On.Sub == n {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(v.Depends, func(d desc.Need) bool { return d.On.OID == table && d.On.Sub == n })
 }
 
 func indexMentions(x *desc.IndexDef, n int16) bool {

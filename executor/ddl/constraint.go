@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
@@ -28,10 +29,7 @@ type constraintInfo struct {
 }
 
 func constraintsOf(r *desc.Relation) []constraintInfo {
-	var list []constraintInfo
-	for _, c := range r.Checks {
-		list = append(list, constraintInfo{'c', c.OID, c.Name, c.Columns, 0, 0})
-	}
+	list := sliceutil.Map(r.Checks, func(c desc.Check) constraintInfo { return constraintInfo{'c', c.OID, c.Name, c.Columns, 0, 0} })
 	for _, u := range r.Uniques {
 		kind := byte('u')
 		if u.Primary {
@@ -400,10 +398,8 @@ func (x constraintDDL) uniqueConstraint(r *desc.Relation, c *logical.Constraint,
 		position = c.Position
 	}
 	if primary {
-		for _, u := range r.Uniques {
-			if u.Primary {
-				return pgerr.Newf(pgerr.InvalidTableDefinition, "multiple primary keys for table \"%s\" are not allowed", r.Name).At(position)
-			}
+		if slices.ContainsFunc(r.Uniques, func(u desc.Unique) bool { return u.Primary }) {
+			return pgerr.Newf(pgerr.InvalidTableDefinition, "multiple primary keys for table \"%s\" are not allowed", r.Name).At(position)
 		}
 	}
 	if c.Index != 0 {

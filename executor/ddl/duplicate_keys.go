@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/logical"
 )
 
@@ -11,11 +12,7 @@ import (
 // first. An unnamed one takes the name of a duplicate.
 func mergeDuplicateKeys(list []logical.Constraint) []logical.Constraint {
 	var keys, out []logical.Constraint
-	for _, c := range list {
-		if c.Kind == 'p' {
-			keys = append(keys, c)
-		}
-	}
+	keys = sliceutil.Filter(list, func(c logical.Constraint) bool { return c.Kind == 'p' })
 	for _, c := range list {
 		switch c.Kind {
 		case 'u', 'x':

@@ -12,6 +12,7 @@ import (
 	"datapunk/executor/table"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
@@ -85,9 +86,7 @@ func (x foreignKeyDDL) foreignConstraint(r *desc.Relation, c *logical.Constraint
 			return pgerr.Newf(pgerr.InvalidColumnReference, "column \"%s\" referenced in ON DELETE SET action must be part of foreign key", name)
 		}
 		if !slices.Contains(set, n[0]) {
-			if !slices.Contains(set, n[0]) {
-				set = append(set, n[0])
-			}
+			set = sliceutil.AppendUnique(set, n[0])
 		}
 	}
 	if len(keys) != len(numbers) {
@@ -442,9 +441,7 @@ func (x foreignKeyDDL) cloneForeignKey(parent *desc.Relation, f *desc.ForeignKey
 	for i, n := range f.Columns {
 		c.Columns, c.Keys = append(c.Columns, parent.Columns[n-1].Name), append(c.Keys, target.Columns[f.Keys[i]-1].Name)
 	}
-	for _, n := range f.SetColumns {
-		c.SetColumns = append(c.SetColumns, parent.Columns[n-1].Name)
-	}
+	c.SetColumns = sliceutil.Map(f.SetColumns, func(n int16) string { return parent.Columns[n-1].Name })
 	for i := range r.ForeignKeys {
 		have := &r.ForeignKeys[i]
 		if have.Parent == 0 && !have.Guard && sameReference(have, f) {
@@ -634,10 +631,7 @@ func (x foreignKeyDDL) checkNoReferencingRows(from, partition *desc.Relation, f 
 	// Run as the table's owner, since a cast between the key types may call a user's function.
 	defer x.env.AsOwner(from.Owner)()
 	return x.Env.Runner.Query(sql, nil, func(row []*vector.Vector, i int) error {
-		var texts []string
-		for _, v := range row {
-			texts = append(texts, string(format.AppendText(nil, x.Env.Format, v, i)))
-		}
+		texts := sliceutil.Map(row, func(v *vector.Vector) string { return string(format.AppendText(nil, x.Env.Format, v, i)) })
 		e := pgerr.Newf(pgerr.ForeignKeyViolation, "removing partition \"%s\" violates foreign key constraint \"%s\"", partition.Name, f.Name).
 			WithDetail("Key (%s)=(%s) is still referenced from table \"%s\".", strings.Join(names, ", "), strings.Join(texts, ", "), from.Name)
 		e.Constraint = f.Name

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
@@ -64,10 +65,7 @@ func (x indexDDL) newIndex(u *logical.CreateIndex, mode kv.Mode) (r *desc.Relati
 	}
 	name = u.Name
 	if name == "" {
-		var parts []string
-		for _, k := range u.Def.Keys {
-			parts = append(parts, k.Name)
-		}
+		parts := sliceutil.Map(u.Def.Keys, func(k desc.IndexKey) string { return k.Name })
 		for _, n := range u.Def.Include {
 			parts = append(parts, r.Columns[n-1].Name)
 		}
@@ -358,15 +356,10 @@ func (x indexDDL) cloneIndex(index *desc.Relation, child types.OID, fresh, inval
 				c.Columns = append(c.Columns, parent.Columns[n-1].Name)
 			}
 		}
-		for _, n := range index.Index.Include {
-			c.Include = append(c.Include, parent.Columns[n-1].Name)
-		}
+		c.Include = sliceutil.Map(index.Index.Include, func(n int16) string { return parent.Columns[n-1].Name })
 		return x.constraints().addConstraint(child, &c, fresh)
 	}
-	var names []string
-	for _, k := range def.Keys {
-		names = append(names, k.Name)
-	}
+	names := sliceutil.Map(def.Keys, func(k desc.IndexKey) string { return k.Name })
 	for _, n := range def.Include {
 		names = append(names, r.Columns[n-1].Name)
 	}

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/executor/largeobject"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -118,10 +119,7 @@ func (x ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 		here = append(here, use{g.OID, "privileges for membership of role " + x.roleName(g.member) + " in role " + x.roleName(g.Role)})
 	}
 	slices.SortStableFunc(here, func(a, b use) int { return cmp.Compare(a.oid, b.oid) })
-	var uses []string
-	for _, u := range here {
-		uses = append(uses, u.text)
-	}
+	uses := sliceutil.Map(here, func(u use) string { return u.text })
 	objects, err := x.ownedObjects(snapshot, role)
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 )
@@ -61,10 +62,7 @@ func (x roleDDL) configure(u *logical.Configure) error {
 	if c.RoleConfig = maps.Clone(d.RoleConfig); len(list) == 0 {
 		delete(c.RoleConfig, key)
 	} else {
-		if c.RoleConfig == nil {
-			c.RoleConfig = map[string][]string{}
-		}
-		c.RoleConfig[key] = list
+		maputil.Put(&c.RoleConfig, key, list)
 	}
 	return x.put(&c, err)
 }

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
@@ -29,10 +30,7 @@ func (x objectDDL) createStatistics(u *logical.CreateStatistics) error {
 		return err
 	}
 	if o.Name == "" {
-		var parts []string
-		for _, c := range o.Columns {
-			parts = append(parts, r.Columns[c-1].Name)
-		}
+		parts := sliceutil.Map(o.Columns, func(c int16) string { return r.Columns[c-1].Name })
 		for range o.Exprs {
 			parts = append(parts, "expr")
 		}

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/collate"
@@ -36,10 +37,7 @@ func (x editor) systemHas(l desc.Lookup) (name string, taken bool) {
 	case desc.ClassProc:
 		name = l.Name[:strings.LastIndexByte(l.Name, '(')]
 		return name, slices.ContainsFunc(x.Env.Functions.NamedIn(types.PgCatalog, name), func(f *function.Func) bool {
-			args := make([]types.OID, len(f.Args))
-			for i, t := range f.Args {
-				args[i] = t.OID
-			}
+			args := sliceutil.Map(f.Args, func(t *types.Type) types.OID { return t.OID })
 			return f.OID < desc.FirstUser && desc.Signature(f.Schema, f.Name, args) == l
 		})
 	case desc.ClassOperator:

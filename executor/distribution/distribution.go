@@ -21,6 +21,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
 )
@@ -75,11 +76,7 @@ func IsParameter(option string) bool {
 
 // Apply returns options with the distribution parameters replaced by those of s.
 func (s Spec) Apply(options []string) (out []string) {
-	for _, o := range options {
-		if !IsParameter(o) {
-			out = append(out, o)
-		}
-	}
+	out = sliceutil.Filter(options, func(o string) bool { return !IsParameter(o) })
 	if s.Column != "" {
 		out = append(out, ColumnParameter+"="+s.Column, ColocationParameter+"="+s.Colocation, ShardsParameter+"="+strconv.Itoa(s.Shards))
 	}

@@ -9,6 +9,7 @@ import (
 	"datapunk/executor/table"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 )
@@ -48,10 +49,7 @@ func (n *Insert) beginBulkInsert() {
 	slices.SortFunc(indexes, func(a, b *table.Index) int {
 		return cmp.Or(cmp.Compare(trueFirst(a.Unique), trueFirst(b.Unique)), cmp.Compare(a.Desc.OID, b.Desc.OID))
 	})
-	var storages []kv.StorageID
-	for _, x := range indexes {
-		storages = append(storages, kv.StorageID(x.Desc.Storage))
-	}
+	storages := sliceutil.Map(indexes, func(x *table.Index) kv.StorageID { return kv.StorageID(x.Desc.Storage) })
 	if t.Primary == nil {
 		storages = append(storages, t.Storage())
 	}

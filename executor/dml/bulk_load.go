@@ -34,10 +34,8 @@ func (n *Insert) mayBulkLoad() bool {
 	if !w.allows(sortedWrites) || !txn.Fresh(w.Table.Storage()) {
 		return false
 	}
-	for _, x := range w.Table.Indexes {
-		if !txn.Fresh(kv.StorageID(x.Desc.Storage)) {
-			return false
-		}
+	if slices.ContainsFunc(w.Table.Indexes, func(x *table.Index) bool { return !txn.Fresh(kv.StorageID(x.Desc.Storage)) }) {
+		return false
 	}
 	return n.env.Uses(optimization.BulkLoad) && n.runsAlone()
 }

@@ -8,6 +8,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -93,10 +94,7 @@ func readable(env *op.Env, rel *desc.Relation, columns []int16) bool {
 
 // keyReadable reports whether an error may show the key of an index.
 func (w *tableWriter) keyReadable(x *table.Index) bool {
-	var columns []int16
-	for _, k := range x.Keys {
-		columns = append(columns, k.Number)
-	}
+	columns := sliceutil.Map(x.Keys, func(k table.KeyColumn) int16 { return k.Number })
 	return readable(w.env, w.Table.Desc, columns)
 }
 

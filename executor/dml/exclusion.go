@@ -5,9 +5,9 @@ import (
 
 	"datapunk/executor/table"
 	"datapunk/index"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -20,10 +20,7 @@ func (w *tableWriter) exclusion(x *table.Index) (*table.Exclusion, error) {
 	if err != nil {
 		return nil, err
 	}
-	if w.exclusions == nil {
-		w.exclusions = map[types.OID]*table.Exclusion{}
-	}
-	w.exclusions[x.Desc.OID] = e
+	maputil.Put(&w.exclusions, x.Desc.OID, e)
 	return e, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/executor/table"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -19,10 +20,7 @@ func globalIndexes(c Catalog, r *desc.Relation) (globals map[types.OID]*desc.Rel
 	}
 	for _, oid := range r.Indexes {
 		if global := partition.GlobalIndex(c, c.Relation(oid)); global != nil {
-			if globals == nil {
-				globals = map[types.OID]*desc.Relation{}
-			}
-			globals[oid] = global
+			maputil.Put(&globals, oid, global)
 		}
 	}
 	return globals

@@ -10,6 +10,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/executor/table"
 	"datapunk/index"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -94,9 +95,7 @@ func (p *postponedUpdates) shapeOf(u pendingUpdate, cols []*vector.Vector) int {
 		}
 	}
 	s := updateShape{w: u.w, columns: u.columns, keepGenerated: u.keepGenerated}
-	for _, v := range cols {
-		s.types = append(s.types, v.Type)
-	}
+	s.types = sliceutil.Map(cols, func(v *vector.Vector) *types.Type { return v.Type })
 	p.shapes = append(p.shapes, s)
 	return len(p.shapes) - 1
 }

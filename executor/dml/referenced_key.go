@@ -238,8 +238,7 @@ func convertBuiltin(env *op.Env, v *vector.Vector, t *types.Type) (*vector.Vecto
 	}
 	out, err := convertViaText(env, v, t)
 	if err != nil {
-		var e *pgerr.Error
-		if errors.As(err, &e) && e.Code == pgerr.NumericValueOutOfRange {
+		if e, ok := errors.AsType[*pgerr.Error](err); ok && e.Code == pgerr.NumericValueOutOfRange {
 			err = nil
 		}
 		return nil, err

@@ -13,6 +13,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/optest"
 	"datapunk/index/column"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
@@ -63,10 +64,7 @@ func (s *session) run(sql string, node *pg.Node, params []*vector.Vector, each r
 		hooks := &ddl.Hooks{Session: s, MemoryLimit: func() int64 { return 1 << 30 }, ForMaintenance: env.AsOwner}
 		return ddl.New(env.Context(), env.Env, hooks, env.CatalogChanges).Prepare().Run(change)
 	}
-	var paramTypes []*types.Type
-	for _, param := range params {
-		paramTypes = append(paramTypes, param.Type)
-	}
+	paramTypes := sliceutil.Map(params, func(param *vector.Vector) *types.Type { return param.Type })
 	b := env.ParamBinder(sql, s.snapshot(), paramTypes)
 	b.Inline = true
 	query, err := b.Statement(node)

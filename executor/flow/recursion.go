@@ -3,6 +3,7 @@ package flow
 import (
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -34,9 +35,7 @@ type Seen interface {
 // must set the inputs with Terms before opening it.
 func NewRecursion(env *op.Env, node *plan.RecursiveUnion, seen Seen) *Recursion {
 	r := &Recursion{env: env, seen: seen}
-	for _, c := range node.Out {
-		r.types = append(r.types, c.T)
-	}
+	r.types = sliceutil.Map(node.Out, func(c plan.Column) *types.Type { return c.T })
 	return r
 }
 

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/token"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -102,16 +103,11 @@ func names(view *desc.Relation, relation types.OID) bool {
 }
 
 // joinsWith returns the joins with a table or with one of its ancestors.
-func joinsWith(c catalog.Snapshot, table *desc.Relation) (list []join) {
+func joinsWith(c catalog.Snapshot, table *desc.Relation) []join {
 	if len(catalog.InvalidationLogs(c)) == 0 {
 		return nil
 	}
-	for _, j := range joinsOf(c) {
-		if !j.denied && inherits(c, table, j.table.OID) {
-			list = append(list, j)
-		}
-	}
-	return list
+	return sliceutil.Filter(joinsOf(c), func(j join) bool { return !j.denied && inherits(c, table, j.table.OID) })
 }
 
 func inherits(c catalog.Snapshot, r *desc.Relation, ancestor types.OID) bool {
@@ -119,11 +115,8 @@ func inherits(c catalog.Snapshot, r *desc.Relation, ancestor types.OID) bool {
 }
 
 // JoinedLogs returns the logs of the aggregates that follow a relation as a join.
-func JoinedLogs(c catalog.Snapshot, r *desc.Relation) (logs []*desc.Relation) {
-	for _, j := range joinsWith(c, r) {
-		logs = append(logs, j.log)
-	}
-	return logs
+func JoinedLogs(c catalog.Snapshot, r *desc.Relation) []*desc.Relation {
+	return sliceutil.Map(joinsWith(c, r), func(j join) *desc.Relation { return j.log })
 }
 
 // tracker returns the function that finds the times which the change of a row invalidates.

@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/types/datetime"
 )
@@ -24,9 +25,7 @@ type Watch struct {
 // Storages returns the field of a watch that starts now.
 func (l Log) Storages(c catalog.Snapshot) string {
 	var set partition.Ranges
-	for _, r := range l.Inputs(c) {
-		set = append(set, storageOf(r))
-	}
+	set = sliceutil.Map(l.Inputs(c), storageOf)
 	return set.Union().String()
 }
 

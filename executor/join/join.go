@@ -20,7 +20,10 @@
 package join
 
 import (
+	"slices"
+
 	"datapunk/executor/op"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -41,9 +44,7 @@ type side struct {
 func newSide(env *op.Env, node plan.Node, in op.Operator, keys []expr.Expr) (*side, error) {
 	s := &side{in: in, width: len(node.Output())}
 	layout := plan.Layout(node.Output())
-	for _, c := range node.Output() {
-		s.types = append(s.types, c.T)
-	}
+	s.types = sliceutil.Map(node.Output(), func(c plan.Column) *types.Type { return c.T })
 	var err error
 	if s.exprs, err = op.Compile(keys, layout, env); err != nil {
 		return nil, err
@@ -128,10 +129,8 @@ func values(keys []*eval.Eval, b *vector.Batch, sel []int32) ([]*vector.Vector, 
 }
 
 func anyNull(vals []*vector.Vector, i int) bool {
-	for _, v := range vals {
-		if v.Null(i) {
-			return true
-		}
+	if slices.ContainsFunc(vals, func(v *vector.Vector) bool { return v.Null(i) }) {
+		return true
 	}
 	return false
 }

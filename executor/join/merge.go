@@ -4,6 +4,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/sort"
 	"datapunk/executor/spill"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/logical"
@@ -75,10 +76,7 @@ func NewMerge(env *op.Env, node *plan.Join, left, right op.Operator) (*Merge, er
 func (m *Merge) Open() error {
 	m.forget()
 	m.ended, m.hit = false, false
-	var columns []*types.Type
-	for _, c := range m.node.Right.Output() {
-		columns = append(columns, c.T)
-	}
+	columns := sliceutil.Map(m.node.Right.Output(), func(c plan.Column) *types.Type { return c.T })
 	m.group.kept = m.env.Space.NewRows(spill.Kept, columns)
 	m.group.reader = m.group.kept.Cursor()
 	return nil

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -60,9 +61,7 @@ type param struct {
 func NewNested(env *op.Env, node *plan.Join, left, right op.Operator, another func(*op.Env) (op.Operator, error)) (*Nested, error) {
 	n := &Nested{env: env, node: node, left: left, right: right, newRight: another}
 	layout := plan.Layout(node.Left.Output())
-	for _, id := range node.Params {
-		n.params = append(n.params, param{id, layout[id]})
-	}
+	n.params = sliceutil.Map(node.Params, func(id expr.ColumnID) param { return param{id, layout[id]} })
 	both := append(append([]plan.Column(nil), node.Left.Output()...), node.Right.Output()...)
 	var err error
 	n.on, err = op.Compile(node.On, plan.Layout(both), env)

@@ -3,6 +3,7 @@
 package optest
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"sort"
@@ -40,9 +41,7 @@ func Env(t testing.TB, l Limits) (*op.Env, *spill.Directory) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if l.Files == 0 {
-		l.Files = -1
-	}
+	l.Files = cmp.Or(l.Files, -1)
 	account := budget.New(l.Node)
 	space := &spill.Space{Memory: account.Child(), WorkMem: l.Bytes, HashMem: l.Bytes, Rows: l.Rows, Files: &spill.Files{Directory: d, Limit: l.Files}}
 	t.Cleanup(func() {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"datapunk/executor/distribution"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -40,10 +41,7 @@ func Compile(functions *function.Registry, message []byte) func(context.Context,
 	if json.Unmarshal(message, &f.program) != nil {
 		return nil
 	}
-	var columns []*types.Type
-	for _, oid := range f.Types {
-		columns = append(columns, types.Builtin(oid))
-	}
+	columns := sliceutil.Map(f.Types, types.Builtin)
 	f.codec = rowcodec.New(columns)
 	f.env = &eval.Env{Env: &function.Env{Functions: functions.At(f.Level), Format: &format.Context{Level: f.Level}, ASCIICase: f.ASCIICase, Ctype: f.Ctype}}
 	for _, n := range f.Conditions {

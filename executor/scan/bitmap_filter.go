@@ -1,13 +1,12 @@
 package scan
 
 import (
-	"slices"
-
 	"datapunk/executor/op"
 	"datapunk/index/bitmap"
 	"datapunk/index/column"
 	"datapunk/internal/budget"
 	"datapunk/internal/optimization"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -70,9 +69,7 @@ func (s *segmentSource) newBitmapFilter() (*bitmapFilter, error) {
 		}
 		m.root.args = append(m.root.args, c)
 		for _, n := range numbers {
-			if !slices.Contains(m.indexes, indexed[n]) {
-				m.indexes = append(m.indexes, indexed[n])
-			}
+			m.indexes = sliceutil.AppendUnique(m.indexes, indexed[n])
 		}
 	}
 	if m.root.args == nil {

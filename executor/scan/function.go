@@ -3,6 +3,7 @@ package scan
 import (
 	"datapunk/executor/op"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/threshold"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
@@ -211,10 +212,7 @@ func rowFields(call *expr.Call) (*vector.Batch, function.RowEncoder) {
 	if len(fields) == 0 {
 		return nil, function.RowEncoder{}
 	}
-	var list []*types.Type
-	for _, f := range fields {
-		list = append(list, f.Type)
-	}
+	list := sliceutil.Map(fields, func(f types.Field) *types.Type { return f.Type })
 	return vector.NewBatch(list, 1), function.NewRowEncoder(call.T, fields)
 }
 
@@ -227,10 +225,7 @@ func NewFunction(env *op.Env, node *plan.FunctionScan) (*Function, error) {
 		layout[c.ID] = i
 	}
 	for _, c := range node.Calls {
-		var cols []*types.Type
-		for _, k := range node.Out[at : at+c.Columns] {
-			cols = append(cols, k.T)
-		}
+		cols := sliceutil.Map(node.Out[at:at+c.Columns], func(k plan.Column) *types.Type { return k.T })
 		at += c.Columns
 		call, err := NewSetCall(env, c.Expr, nil, cols)
 		if err != nil {

@@ -2,6 +2,7 @@ package scan
 
 import (
 	"datapunk/index/column"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -18,9 +19,7 @@ type pathReader struct {
 
 func newPathReader(paths []plan.Path) *pathReader {
 	r := &pathReader{documents: vector.New(types.JSONB, 1)}
-	for _, p := range paths {
-		r.paths = append(r.paths, column.Path{Column: int(p.Number), Keys: p.Keys, Text: p.Text})
-	}
+	r.paths = sliceutil.Map(paths, func(p plan.Path) column.Path { return column.Path{Column: int(p.Number), Keys: p.Keys, Text: p.Text} })
 	return r
 }
 

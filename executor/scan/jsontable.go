@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/executor/op"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/builtin/json"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -53,9 +54,7 @@ func newJSONTable(env *op.Env, n *expr.JSONTable) (t *jsonTable, err error) {
 
 func newJSONCursor(env *op.Env, path expr.JSONRowPath) *jsonCursor {
 	c := &jsonCursor{path: path, runner: json.NewRunner(env.Env.Env)}
-	for _, p := range path.Nested {
-		c.nested = append(c.nested, newJSONCursor(env, p))
-	}
+	c.nested = sliceutil.Map(path.Nested, func(p expr.JSONRowPath) *jsonCursor { return newJSONCursor(env, p) })
 	return c
 }
 

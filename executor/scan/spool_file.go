@@ -5,6 +5,7 @@ import (
 
 	"datapunk/executor/hash"
 	"datapunk/executor/spill"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/threshold"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
@@ -37,10 +38,7 @@ const maxFileRow = 2 << 10
 
 // writeFile sets s.file to the rows of a scan, and reports whether the rows are narrow, and all their keys could be computed.
 func (s *Spool) writeFile(all *plan.Scan, hasher *hash.Table, keys []*eval.Eval) (bool, error) {
-	var columns []*types.Type
-	for _, c := range all.Out {
-		columns = append(columns, c.T)
-	}
+	columns := sliceutil.Map(all.Out, func(c plan.Column) *types.Type { return c.T })
 	width := len(columns)
 	columns = append(columns, types.Int8, types.Int8)
 	sorter := s.NewSorter(columns)

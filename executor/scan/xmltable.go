@@ -3,6 +3,7 @@ package scan
 import (
 	"datapunk/executor/op"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -38,9 +39,7 @@ func newXMLTable(env *op.Env, n *expr.XMLTable) (*xmlTable, error) {
 		return c
 	}
 	t.document, t.path = compile(n.Document), compile(n.Path)
-	for _, e := range n.Spaces {
-		t.spaces = append(t.spaces, compile(e))
-	}
+	t.spaces = sliceutil.Map(n.Spaces, compile)
 	for i, c := range n.Columns {
 		t.paths[i], t.defaults[i] = compile(c.Path), compile(c.Default)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/executor/spill"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/threshold"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -18,11 +19,8 @@ type source interface {
 	Next() (*vector.Batch, error)
 }
 
-func readers(runs []*spill.Run) (list []source) {
-	for _, r := range runs {
-		list = append(list, r.NewReader())
-	}
-	return list
+func readers(runs []*spill.Run) []source {
+	return sliceutil.Map(runs, func(r *spill.Run) source { return r.NewReader() })
 }
 
 // merge is a k-way merge of sorted sources by a tree of losers (Knuth, 5.4.1). Each node stores the loser of its match,

@@ -2,6 +2,7 @@ package sort
 
 import (
 	"datapunk/executor/op"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/threshold"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
@@ -33,9 +34,7 @@ type mergeInput struct {
 func NewMergeAppend(env *op.Env, node *plan.Append, ins []op.Operator) (*MergeAppend, error) {
 	m := &MergeAppend{env: env, out: &vector.Batch{}}
 	layout := plan.Layout(node.Out)
-	for _, k := range node.Order {
-		m.keys = append(m.keys, KeyOf(env, k.Expr, k.Desc, k.NullsFirst))
-	}
+	m.keys = sliceutil.Map(node.Order, func(k plan.SortKey) Key { return KeyOf(env, k.Expr, k.Desc, k.NullsFirst) })
 	for _, in := range ins {
 		w := &mergeInput{in: in, keys: make([]*vector.Vector, len(node.Order))}
 		for _, k := range node.Order {

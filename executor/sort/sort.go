@@ -20,6 +20,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/internal/budget"
 	"datapunk/internal/optimization"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
@@ -56,9 +57,7 @@ type Sort struct {
 func New(env *op.Env, node *plan.Sort, in op.Operator) (*Sort, error) {
 	s := &Sort{env: env, in: in, node: node, width: len(node.Input.Output())}
 	layout := plan.Layout(node.Input.Output())
-	for _, c := range node.Input.Output() {
-		s.types = append(s.types, c.T)
-	}
+	s.types = sliceutil.Map(node.Input.Output(), func(c plan.Column) *types.Type { return c.T })
 	for _, k := range node.Keys {
 		key := KeyOf(env, k.Expr, k.Desc, k.NullsFirst)
 		if !env.Uses(optimization.AbbreviatedKeys) {

@@ -11,6 +11,7 @@ import (
 	"datapunk/internal/crypt"
 	"datapunk/internal/meter"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/wait"
 )
 
@@ -74,10 +75,7 @@ func (d *Directory) Total() (files, bytes int64) { return d.files.Load(), d.byte
 // Left lists the temporary files that currently exist.
 func (d *Directory) Left() ([]string, error) {
 	entries, err := os.ReadDir(d.path)
-	var out []string
-	for _, e := range entries {
-		out = append(out, e.Name())
-	}
+	out := sliceutil.Map(entries, os.DirEntry.Name)
 	return out, err
 }
 

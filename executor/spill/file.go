@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"datapunk/internal/crypt"
+	"datapunk/internal/maputil"
 	"datapunk/internal/meter"
 	"datapunk/internal/wait"
 )
@@ -33,10 +34,7 @@ func (s *Space) Create(k Kind) (*File, error) {
 	s = file.space
 	s.opened.Lock()
 	defer s.opened.Unlock()
-	if s.open == nil {
-		s.open = map[*File]bool{}
-	}
-	s.open[file] = true
+	maputil.Put(&s.open, file, true)
 	return file, nil
 }
 

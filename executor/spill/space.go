@@ -167,8 +167,7 @@ func (m *Memory) Chunk(n int) int {
 func (m *Memory) Hold(bytes int64) error {
 	m.count(bytes)
 	err := m.lease.Set(bytes)
-	var e *budget.Exceeded
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*budget.Exceeded](err); ok {
 		if e.Name != "" {
 			return pgerr.Newf(pgerr.ConfigurationLimitExceeded, "%s exceeded", e.Name).WithDetail("Failed on request of size %d, with %d of %d bytes in use.", e.Wanted, e.Used, e.Limit)
 		}

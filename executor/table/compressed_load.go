@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/access"
 	"datapunk/index"
 	"datapunk/index/column"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types/keycodec"
@@ -180,10 +181,7 @@ func (l *compressingLoad) writerOf(ctx context.Context, key []byte) (_ *segmentW
 	} else {
 		w = l.open(l.txn)
 	}
-	if l.writers == nil {
-		l.writers = map[kv.GroupID]*segmentWriter{}
-	}
-	l.writers[group] = w
+	maputil.Put(&l.writers, group, w)
 	return w, nil
 }
 

@@ -154,8 +154,7 @@ func Open(rel *desc.Relation, catalog Catalog) (*Table, error) {
 		t.Indexes = append(t.Indexes, i)
 	}
 	if t.findType != nil {
-		stored := *t
-		t.stored = &stored
+		t.stored = new(*t)
 	}
 	return t, nil
 }

@@ -13,6 +13,7 @@ import (
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
 	"datapunk/internal/parallel"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
 	"datapunk/types"
@@ -285,9 +286,7 @@ func (r *Reservoir) Bytes() int { return r.bytes }
 func (r *Reservoir) sample() *sample {
 	slices.SortFunc(r.kept, func(a, b sampledRow) int { return cmp.Compare(a.place, b.place) })
 	s := &sample{rows: r.rows, size: len(r.kept)}
-	for _, row := range r.kept {
-		s.stored = append(s.stored, row.value)
-	}
+	s.stored = sliceutil.Map(r.kept, func(row sampledRow) []byte { return row.value })
 	return s
 }
 
@@ -373,8 +372,7 @@ func (s *sample) column(v *vector.Vector, t *types.Type, collation types.OID, ta
 		out.Bounds = array.Append(nil, t.OID, []array.Dim{{Length: int32(len(bounds)), Lower: 1}}, v, bounds)
 	}
 	if len(rows) > 1 {
-		c := s.correlation(rows)
-		out.Correlation = &c
+		out.Correlation = new(s.correlation(rows))
 	}
 	return out
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -31,10 +32,7 @@ type frames struct {
 func newFrames(w *Window) (*frames, error) {
 	f := &frames{w: w}
 	frame := &w.node.Frame
-	var order []expr.Expr
-	for _, o := range w.node.Order {
-		order = append(order, o.Expr)
-	}
+	order := sliceutil.Map(w.node.Order, func(o expr.Order) expr.Expr { return o.Expr })
 	f.keys = newKeys(w.layout.partition, order)
 	f.peers = newPeerGroup(w, &f.keys)
 	f.noPeers = frame.Mode == logical.RowsMode && frame.Exclude == logical.ExcludeNone &&

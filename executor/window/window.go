@@ -17,6 +17,7 @@ import (
 
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/threshold"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
@@ -68,9 +69,7 @@ type layout struct{ input, partition int }
 // partition and order keys.
 func New(env *op.Env, node *plan.Window, in op.Operator) (*Window, error) {
 	w := &Window{env: env, node: node, in: in}
-	for _, c := range node.Input.Output() {
-		w.types = append(w.types, c.T)
-	}
+	w.types = sliceutil.Map(node.Input.Output(), func(c plan.Column) *types.Type { return c.T })
 	var computed []expr.Expr
 	w.layout.input = len(w.types)
 	computed = append(computed, node.Partition...)

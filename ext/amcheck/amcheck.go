@@ -61,8 +61,7 @@ func table(c *function.Call, args []*vector.Vector) (function.Rows, error) {
 	how := function.CheckTable{Stop: loop.At[bool](args[1], 0)}
 	for k, limit := range []**int64{&how.First, &how.Last} {
 		if v := args[4+k]; !v.Null(0) {
-			n := loop.At[int64](v, 0)
-			*limit = &n
+			*limit = new(loop.At[int64](v, 0))
 		}
 	}
 	faults, err := c.Env.Storage.CheckTable(relation(args[0], 0), how)

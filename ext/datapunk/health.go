@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
 )
 
 // workloadCheck is a row of datapunk.health that warns if it finds any problem.
@@ -105,10 +106,7 @@ func (c workloadCheck) run(s ext.Session) ext.Row {
 // texts returns the first column of a query.
 func texts(s ext.Session, sql string, args ...any) (list []string, err error) {
 	rows, err := s.System(sql, args...)
-	for _, r := range rows {
-		list = append(list, r.Text(0))
-	}
-	return list, err
+	return sliceutil.Map(rows, func(r ext.Row) string { return r.Text(0) }), err
 }
 
 var scrubberMetrics = ext.MetricSet{

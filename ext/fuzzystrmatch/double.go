@@ -1,6 +1,9 @@
 package fuzzystrmatch
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Double metaphone gives two codes for a word, of which the second is for names from other languages. Each letter has rules in
 // their order, of which the first that fits counts.
@@ -59,12 +62,7 @@ func (w *name) has(at int, list ...string) bool {
 	if at < 0 || at >= len(w.text) {
 		return false
 	}
-	for _, text := range list {
-		if strings.HasPrefix(w.text[at:], text) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(list, func(text string) bool { return strings.HasPrefix(w.text[at:], text) })
 }
 
 // near is has, at a place from the current letter on.

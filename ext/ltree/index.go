@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types/term"
 	"datapunk/types/vector"
@@ -92,9 +93,7 @@ func (q query) demands() term.Query {
 			continue
 		}
 		some := term.Query{Any: true}
-		for _, w := range p.words {
-			some.Of = append(some.Of, w.demands())
-		}
+		some.Of = sliceutil.Map(p.words, word.demands)
 		if p.words != nil {
 			all.Of = append(all.Of, some)
 		}

@@ -2,6 +2,7 @@ package ltree
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -251,10 +252,8 @@ func (p *pattern) append(b []byte) []byte {
 
 // takes tells whether a label is one of those that the pattern is for.
 func (p *pattern) takes(label string) bool {
-	for _, w := range p.words {
-		if w.takes(label) {
-			return !p.not
-		}
+	if slices.ContainsFunc(p.words, func(w word) bool { return w.takes(label) }) {
+		return !p.not
 	}
 	return p.not || p.words == nil
 }

@@ -2,6 +2,7 @@
 package ltree
 
 import (
+	"cmp"
 	"embed"
 	"math"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/ctype"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -147,10 +149,7 @@ func read(text string) (string, error) {
 
 func write(dst []byte, tree string) []byte {
 	for i := range len(tree) {
-		c := tree[i]
-		if c == 0 {
-			c = '.'
-		}
+		c := cmp.Or(tree[i], '.')
 		dst = append(dst, c)
 	}
 	return dst
@@ -232,10 +231,7 @@ func paths(t function.Table) {
 		return under(top, tree)
 	})
 	t["lca"] = function.Row(func(_ *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-		var trees []string
-		for _, v := range args {
-			trees = append(trees, v.String(i))
-		}
+		trees := sliceutil.Map(args, func(v *vector.Vector) string { return v.String(i) })
 		common(trees, out, i)
 		return nil
 	})

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/sql/mention"
 	"datapunk/types"
@@ -20,10 +21,7 @@ func LockRelations(s ext.Session, relations ...types.OID) error {
 	if err != nil {
 		return err
 	}
-	var ids []desc.ID
-	for _, oid := range relations {
-		ids = append(ids, desc.ID{Class: desc.ClassRelation, OID: oid})
-	}
+	ids := sliceutil.Map(relations, func(oid types.OID) desc.ID { return desc.ID{Class: desc.ClassRelation, OID: oid} })
 	return lock(s, c, ids)
 }
 

@@ -21,6 +21,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/mention"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -90,24 +91,14 @@ func memberTable(c catalog.Snapshot, extension, qualified string) *desc.Relation
 }
 
 func kindNamed(c catalog.Snapshot, name string) *Kind {
-	for _, k := range Kinds(c) {
-		if k.Name == name {
-			return k
-		}
-	}
-	return nil
+	return sliceutil.First(Kinds(c), func(k *Kind) bool { return k.Name == name })
 }
 
 func (k *Kind) root() *table { return k.tables[0] }
 
 // table returns the root for an empty name, and nil for an unknown one.
 func (k *Kind) table(name string) *table {
-	for _, t := range k.tables {
-		if t.Name == name || name == "" {
-			return t
-		}
-	}
-	return nil
+	return sliceutil.First(k.tables, func(t *table) bool { return t.Name == name || name == "" })
 }
 
 func (t *table) typeOf(column string) types.OID {

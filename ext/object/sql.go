@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/sql/mention"
 	"datapunk/types"
@@ -104,9 +105,7 @@ func (src Source) rowOf(o *Object) ext.Row {
 			grants = append(grants, cmp.Or(grantee, "public")+"="+r.values["privilege"])
 		}
 	}
-	for _, d := range o.Dependencies() {
-		uses = append(uses, describe(src.Catalog, d.ID))
-	}
+	uses = sliceutil.Map(o.Dependencies(), func(d Dependency) string { return describe(src.Catalog, d.ID) })
 	return ext.Row{o.Kind.Name, o.Name, src.roleName(o.Owner), arrayOf(grants), arrayOf(uses), ext.NullIf(o.Definition(), "")}
 }
 

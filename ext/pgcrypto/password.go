@@ -68,9 +68,7 @@ func newSalt(c *function.Call, kind string, rounds int32) (string, error) {
 		}
 		return prefix + roundsOption + strconv.Itoa(int(rounds)) + "$" + digits(c, shaSalt), nil
 	case "bf":
-		if rounds == 0 {
-			rounds = bcryptCost
-		}
+		rounds = cmp.Or(rounds, bcryptCost)
 		if rounds < leastCost || rounds > mostCost {
 			return wrong("Incorrect number of rounds")
 		}
@@ -88,9 +86,7 @@ func newSalt(c *function.Call, kind string, rounds int32) (string, error) {
 		}
 		return digits(c, 2), nil
 	case "xdes":
-		if rounds == 0 {
-			rounds = xdesTimes
-		}
+		rounds = cmp.Or(rounds, xdesTimes)
 		if rounds < 0 || rounds > mostDESTimes || rounds%2 == 0 {
 			return wrong("Incorrect number of rounds")
 		}

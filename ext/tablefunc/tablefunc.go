@@ -56,8 +56,7 @@ func query(c *function.Call, sql string, check func([]types.Field) error) (lines
 		l := make(line, len(row))
 		for k, v := range row {
 			if !v.Null(i) {
-				text := string(format.AppendText(nil, c.Env.Format, v, i))
-				l[k] = &text
+				l[k] = new(string(format.AppendText(nil, c.Env.Format, v, i)))
 			}
 		}
 		lines = append(lines, l)

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"datapunk/index"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/extent"
@@ -58,9 +59,7 @@ func space(k index.Key) *extent.Space { return extent.For(k.Type, k.Class) }
 // Open is that of index.Kind.
 func (Kind) Open(d index.Def) index.Index {
 	x := &extents{Def: d}
-	for _, k := range d.Keys {
-		x.spaces = append(x.spaces, space(k))
-	}
+	x.spaces = sliceutil.Map(d.Keys, space)
 	for _, has := range []bool{false, true} {
 		for k, s := range x.spaces {
 			if (s != nil) == has {

@@ -13,6 +13,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // Config says how to connect.
@@ -189,10 +190,7 @@ func (c *Conn) Query(sql string) (rows [][]string, _ error) {
 		if row == nil {
 			return rows, err
 		}
-		texts := make([]string, len(row))
-		for i, value := range row {
-			texts[i] = string(value)
-		}
+		texts := sliceutil.Map(row, func(value []byte) string { return string(value) })
 		rows = append(rows, texts)
 	}
 }

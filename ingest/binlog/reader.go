@@ -14,6 +14,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	"datapunk/ingest/mysqllex"
+	"datapunk/internal/sliceutil"
 )
 
 // Request says what to follow.
@@ -258,10 +259,7 @@ func (r *Reader) fill(limit int) (files []Position, _ error) {
 
 func (r *Reader) files() (ends []Position, _ error) {
 	rows, err := r.control.Query("SHOW BINARY LOGS")
-	for _, row := range rows {
-		ends = append(ends, positionOf(row[0], row[1]))
-	}
-	return ends, err
+	return sliceutil.Map(rows, func(row []string) Position { return positionOf(row[0], row[1]) }), err
 }
 
 // skipTornEvent moves to the next file if the source crashed while writing an event, whose transaction it has then rolled back.

@@ -9,6 +9,7 @@ import (
 
 	"datapunk/ingest/mysqllex"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // Begin starts a snapshot without a position.
@@ -136,9 +137,6 @@ func (c *Conn) blockCommits(tables []mysqllex.Name) error {
 	if len(tables) > 1 && c.Exec("FLUSH TABLES WITH READ LOCK") == nil && c.checkNotPrepared() == nil {
 		return nil
 	}
-	var locks []string
-	for _, t := range tables {
-		locks = append(locks, t.String()+" READ")
-	}
+	locks := sliceutil.Map(tables, func(t mysqllex.Name) string { return t.String() + " READ" })
 	return c.Exec("UNLOCK TABLES", "LOCK TABLES "+strings.Join(locks, ", ")) // which waits for prepared transactions
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"datapunk/ingest/mysqllex"
+	"datapunk/internal/maputil"
 )
 
 // statement handles an event that has SQL text.
@@ -18,10 +19,7 @@ func (r *Reader) statement(database, sql string) error {
 	case s.Is(0, "COMMIT"):
 		r.commit()
 	case s.Is(0, "SAVEPOINT"):
-		if t.savepoints == nil {
-			t.savepoints = map[string]int{}
-		}
-		t.savepoints[savepoint] = t.events
+		maputil.Put(&t.savepoints, savepoint, t.events)
 	case s.Is(0, "ROLLBACK") && s.Is(1, "TO"):
 		t.undone = append(t.undone, [2]int{t.savepoints[savepoint], t.events})
 	case s.Is(0, "ROLLBACK"):

@@ -80,8 +80,7 @@ func (r *rows) inputTexts(stored []*vector.Vector, row int) map[string]*string {
 		if err != nil {
 			return nil
 		}
-		text := string(written)
-		texts[c.Name] = &text
+		texts[c.Name] = new(string(written))
 	}
 	return texts
 }

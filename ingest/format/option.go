@@ -1,6 +1,7 @@
 package format
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -14,9 +15,7 @@ type Options map[string]string
 // Check refuses options that are not among those known, and names the nearest.
 func (o Options) Check(what string, known []string) error {
 	names := make([]string, 0, len(o))
-	for name := range o {
-		names = append(names, name)
-	}
+	names = slices.AppendSeq(names, maps.Keys(o))
 	slices.Sort(names)
 	for _, name := range names {
 		if !slices.Contains(known, name) {

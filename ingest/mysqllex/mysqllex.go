@@ -4,6 +4,8 @@ package mysqllex
 import (
 	"slices"
 	"strings"
+
+	"datapunk/internal/sliceutil"
 )
 
 // Token is a word, a quoted name or string with its quotes, or one other character.
@@ -144,11 +146,8 @@ func (t Tokens) List() (items []Tokens) {
 }
 
 // Values returns the first value of each item of a list.
-func (t Tokens) Values() (values []string) {
-	for _, item := range t.List() {
-		values = append(values, item.Value(0))
-	}
-	return values
+func (t Tokens) Values() []string {
+	return sliceutil.Map(t.List(), func(item Tokens) string { return item.Value(0) })
 }
 
 // Name is the name of a table or view.

@@ -10,6 +10,7 @@ import (
 	"github.com/pingcap/tidb/pkg/parser/opcode"
 	"github.com/pingcap/tidb/pkg/parser/test_driver"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 )
 
@@ -116,11 +117,8 @@ func (x *translator) predicate(node ast.ExprNode) string {
 
 func (x *translator) value(e ast.ExprNode) string { return x.term(e).sql }
 
-func (x *translator) terms(list ...ast.ExprNode) (terms []term) {
-	for _, e := range list {
-		terms = append(terms, x.term(e))
-	}
-	return terms
+func (x *translator) terms(list ...ast.ExprNode) []term {
+	return sliceutil.Map(list, x.term)
 }
 
 func (x *translator) term(node ast.ExprNode) term {

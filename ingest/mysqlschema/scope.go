@@ -7,6 +7,7 @@ import (
 	"github.com/pingcap/tidb/pkg/parser/ast"
 
 	"datapunk/ingest/mysqllex"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 )
 
@@ -16,11 +17,8 @@ type field struct {
 	term
 }
 
-func (t *Table) fields() (fields []field) {
-	for _, c := range t.Columns {
-		fields = append(fields, field{t.Source.Table, c.Source, c.term()})
-	}
-	return fields
+func (t *Table) fields() []field {
+	return sliceutil.Map(t.Columns, func(c *Column) field { return field{t.Source.Table, c.Source, c.term()} })
 }
 
 // fields returns the columns of a table or view, whose name may be in another case on some servers.

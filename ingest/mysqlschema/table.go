@@ -10,6 +10,7 @@ import (
 	"github.com/pingcap/tidb/pkg/parser/ast"
 
 	"datapunk/ingest/mysqllex"
+	"datapunk/internal/sliceutil"
 )
 
 // Table is a translated table.
@@ -117,10 +118,7 @@ func (s *Schema) CreateIndex(database string, statement mysqllex.Tokens) bool {
 
 // Column returns a column by its name in the source, or nil.
 func (t *Table) Column(name string) *Column {
-	if i := slices.IndexFunc(t.Columns, func(c *Column) bool { return strings.EqualFold(c.Source, name) }); i >= 0 {
-		return t.Columns[i]
-	}
-	return nil
+	return sliceutil.First(t.Columns, func(c *Column) bool { return strings.EqualFold(c.Source, name) })
 }
 
 // Create returns the CREATE TABLE. A primary key that is added later becomes a Step.

@@ -23,8 +23,7 @@ func Describe(err error) (pgerr.Code, string) {
 	case errors.Is(err, syscall.ENOSPC):
 		code = pgerr.DiskFull
 	}
-	var errno syscall.Errno
-	if errors.As(err, &errno) {
+	if errno, ok := errors.AsType[syscall.Errno](err); ok {
 		return code, strings.ToUpper(errno.Error()[:1]) + errno.Error()[1:]
 	}
 	return code, err.Error()

@@ -185,8 +185,7 @@ func (e *Error) On(schema, table string) *Error {
 
 // Of returns the *Error inside err, or wraps err as an internal error.
 func Of(err error) *Error {
-	var e *Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*Error](err); ok {
 		return e
 	}
 	return &Error{Code: InternalError, Message: err.Error()}

@@ -17,6 +17,7 @@ import (
 	"datapunk/internal/compat"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/version"
 )
 
@@ -416,12 +417,7 @@ var units = []unit{{"d", true, 86400000, true}, {"h", true, 3600000, true}, {"mi
 
 // unitNamed finds a unit; one without size is none.
 func unitNamed(name string) unit {
-	for _, u := range units {
-		if u.name == name {
-			return u
-		}
-	}
-	return unit{}
+	return sliceutil.First(units, func(u unit) bool { return u.name == name })
 }
 
 // suffix is the unit as messages have it after a number.

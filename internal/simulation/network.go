@@ -9,6 +9,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"datapunk/internal/maputil"
 )
 
 const (
@@ -42,10 +44,7 @@ func (n *memoryNetwork) Listen(address string) (net.Listener, error) {
 		return nil, &net.OpError{Op: "listen", Net: "tcp", Addr: net.TCPAddrFromAddrPort(at), Err: syscall.EADDRINUSE}
 	}
 	l := &listener{network: n, address: at, pending: make(chan net.Conn, backlog)}
-	if n.listeners == nil {
-		n.listeners = map[netip.AddrPort]*listener{}
-	}
-	n.listeners[at] = l
+	maputil.Put(&n.listeners, at, l)
 	return l, nil
 }
 

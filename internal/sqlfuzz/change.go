@@ -3,6 +3,8 @@ package sqlfuzz
 import (
 	"fmt"
 	"strings"
+
+	"datapunk/internal/sliceutil"
 )
 
 // change writes a statement that changes one table. Every row of it meets one row of another at
@@ -53,10 +55,7 @@ func (g *Generator) change() *Part {
 }
 
 func names(t *table) string {
-	var names []string
-	for _, c := range t.columns {
-		names = append(names, c.ref)
-	}
+	names := sliceutil.Map(t.columns, func(c column) string { return c.ref })
 	return "(" + strings.Join(names, ", ") + ")"
 }
 
@@ -73,9 +72,6 @@ func (g *Generator) row(t *table, s *scope, id string) *Part {
 func (g *Generator) assignments(t *table, s *scope) *Part {
 	first := 1 + g.r.IntN(len(t.columns)-1)
 	last := min(len(t.columns), first+1+g.r.IntN(3))
-	var sets []*Part
-	for _, c := range t.columns[first:last] {
-		sets = append(sets, part(c.ref+" = ", g.expression(s, c.of, 2)))
-	}
+	sets := sliceutil.Map(t.columns[first:last], func(c column) *Part { return part(c.ref+" = ", g.expression(s, c.of, 2)) })
 	return list(sets, ", ")
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+
+	"datapunk/internal/sliceutil"
 )
 
 // Drift generates a table whose value distributions change along its key, so that column segments and their zone maps differ in
@@ -73,10 +75,7 @@ func (d *Drift) Schema(segmentRows int) []string {
 		if d.rng.IntN(4) == 0 {
 			to = from + d.rng.IntN(to-from+1)
 		}
-		var values []string
-		for _, c := range driftColumns {
-			values = append(values, d.shape(c))
-		}
+		values := sliceutil.Map(driftColumns, d.shape)
 		list = append(list, fmt.Sprintf("INSERT INTO drift SELECT g, %s FROM generate_series(%d::int8, %d) g", strings.Join(values, ", "), from, min(to, d.rows)))
 		from = to + 1
 	}

@@ -1,6 +1,9 @@
 package sqlfuzz
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // column is what can be written where a value of its type is wanted.
 type column struct{ ref, of string }
@@ -89,9 +92,7 @@ func (g *Generator) fill(s *scope, form, same string, depth int) *Part {
 			}
 		}
 		form = after[len(of):]
-		if of == "" {
-			of = same
-		}
+		of = cmp.Or(of, same)
 		out.parts = append(out.parts, &Part{text: before}, g.expression(s, of, depth))
 	}
 }

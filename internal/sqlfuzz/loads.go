@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+
+	"datapunk/internal/sliceutil"
 )
 
 // Action is one statement of a Step.
@@ -166,11 +168,7 @@ func sortable(c *loadColumn) bool { return c.traits&unordered == 0 }
 
 // list formats each column, and joins the results with commas.
 func (l *loads) list(format func(*loadColumn) string) string {
-	var parts []string
-	for _, c := range l.columns {
-		parts = append(parts, format(c))
-	}
-	return strings.Join(parts, ", ")
+	return strings.Join(sliceutil.Map(l.columns, format), ", ")
 }
 
 // create creates the table. It leaves a transaction open, which the first load may share.

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+
+	"datapunk/internal/sliceutil"
 )
 
 // Pump is a statement in which two stretches are repeated, one before a core and one behind it. Every recursion of a grammar can be
@@ -31,12 +33,7 @@ func (g *Generator) Pump(statement string) Pump {
 	for i := from - 1; i >= 0 && p.lead == ""; i-- {
 		p.lead = name.FindString(all[i])
 	}
-	var spelled []string
-	for _, piece := range all[from:open] {
-		if nameOrNumber.MatchString(piece) {
-			spelled = append(spelled, piece)
-		}
-	}
+	spelled := sliceutil.Filter(all[from:open], nameOrNumber.MatchString)
 	if len(spelled) > 0 && g.chance(50) {
 		p.own = pick(g, spelled)
 		if other := pick(g, spelled); other != p.own && g.chance(50) {

@@ -3,6 +3,8 @@ package sqlfuzz
 import (
 	"fmt"
 	"strings"
+
+	"datapunk/internal/sliceutil"
 )
 
 // table is a table with a key, whose other columns have few distinct values.
@@ -58,10 +60,7 @@ func (g *Generator) literal(of string) string {
 func (g *Generator) Schema() []string {
 	var out []string
 	for i, t := range g.tables {
-		var columns []string
-		for _, c := range t.columns {
-			columns = append(columns, c.ref+" "+c.of)
-		}
+		columns := sliceutil.Map(t.columns, func(c column) string { return c.ref + " " + c.of })
 		key, parted := ", PRIMARY KEY (id)", ""
 		switch i {
 		case 3:
@@ -109,9 +108,5 @@ func (g *Generator) Schema() []string {
 
 // Contents are queries that show all rows of all tables.
 func (g *Generator) Contents() []string {
-	var out []string
-	for _, t := range g.tables {
-		out = append(out, "SELECT tableoid::regclass, * FROM "+t.name)
-	}
-	return out
+	return sliceutil.Map(g.tables, func(t *table) string { return "SELECT tableoid::regclass, * FROM " + t.name })
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"datapunk/internal/sliceutil"
 )
 
 // source is a piece of a statement that gives rows, with what can be named of them.
@@ -76,12 +78,8 @@ func (w *Ways) item(left *scope) source {
 		}
 	}
 	s := &scope{}
-	for _, c := range q.columns {
-		s.columns = append(s.columns, column{name + "." + c.ref, c.of})
-	}
-	for _, k := range q.keys {
-		s.keys = append(s.keys, name+"."+k)
-	}
+	s.columns = sliceutil.Map(q.columns, func(c column) column { return column{name + "." + c.ref, c.of} })
+	s.keys = sliceutil.Map(q.keys, func(k string) string { return name + "." + k })
 	switch {
 	case left != nil:
 		return source{part("LATERAL (", q.text, ") AS "+name), s}

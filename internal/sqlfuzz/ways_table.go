@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"datapunk/internal/sliceutil"
 )
 
 // kept is a table of Ways. All have the same columns, and differ in their rows, keys, partitions and indexes.
@@ -23,9 +25,7 @@ const keptAs = "id int NOT NULL, a int, b bigint, c smallint NOT NULL, t text, v
 // scope are the table's columns under an alias. No two rows have the same id, whether or not a key says so.
 func (t *kept) scope(alias string) *scope {
 	s := &scope{keys: []string{alias + ".id"}}
-	for _, c := range keptColumns {
-		s.columns = append(s.columns, column{alias + "." + c.ref, c.of})
-	}
+	s.columns = sliceutil.Map(keptColumns, func(c column) column { return column{alias + "." + c.ref, c.of} })
 	return s
 }
 

@@ -178,8 +178,7 @@ func deadlock(f *fixture) {
 	for i := range n {
 		wg.Go(func() {
 			err := tx[i].LockRow(f.ctx, k(fmt.Sprint("d", (i+1)%n)), kv.Exclusive, kv.Wait{})
-			var d *kv.DeadlockError
-			if errors.As(err, &d) {
+			if d, ok := errors.AsType[*kv.DeadlockError](err); ok {
 				mu.Lock()
 				victims++
 				mu.Unlock()

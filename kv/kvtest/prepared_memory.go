@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 )
 
@@ -18,13 +19,10 @@ type prepared struct {
 	busy bool
 }
 
-func (m *memory) Prepared() (list []kv.Prepared) {
+func (m *memory) Prepared() []kv.Prepared {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, p := range m.mu.prepared {
-		list = append(list, p.Prepared)
-	}
-	return list
+	return sliceutil.Map(m.mu.prepared, func(p *prepared) kv.Prepared { return p.Prepared })
 }
 
 func (t *txn) Prepare(ctx context.Context, name string, note []byte) error {

@@ -5,9 +5,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"maps"
 	"slices"
 	"sort"
 
+	"datapunk/internal/maputil"
 	"datapunk/kv"
 	"datapunk/kv/lock"
 )
@@ -137,10 +139,7 @@ func (t *txn) View(ctx context.Context) (kv.View, error) {
 		snap = t.fixed
 	}
 	v := &view{t: t, snap: snap, since: snap, command: t.command}
-	if t.s.views == nil {
-		t.s.views = map[*view]bool{}
-	}
-	t.s.views[v] = true
+	maputil.Put(&t.s.views, v, true)
 	return v, nil
 }
 
@@ -265,10 +264,7 @@ func (t *txn) put(w write) error {
 	}
 	t.XID()
 	w.command = t.command
-	if t.byKey == nil {
-		t.byKey = map[string][]int{}
-	}
-	t.byKey[string(w.key)] = append(t.byKey[string(w.key)], len(t.writes))
+	maputil.Put(&t.byKey, string(w.key), append(t.byKey[string(w.key)], len(t.writes)))
 	t.writes = append(t.writes, w)
 	return nil
 }
@@ -589,9 +585,7 @@ func (s *scanner) collect() {
 			}
 		}
 	}
-	for k := range s.rows {
-		s.keys = append(s.keys, k)
-	}
+	s.keys = slices.AppendSeq(s.keys, maps.Keys(s.rows))
 	sort.Strings(s.keys)
 	if s.opts.Reverse {
 		slices.Reverse(s.keys)
@@ -644,9 +638,7 @@ func (l *load) Add(ctx context.Context, key, value []byte, ts kv.Timestamp) erro
 	if _, twice := l.rows[string(key)]; twice && l.dup == nil {
 		l.dup = bytes.Clone(key)
 	}
-	if ts == 0 {
-		ts = 1
-	}
+	ts = cmp.Or(ts, 1)
 	l.rows[string(key)] = version{ts: ts, value: append([]byte{}, value...)}
 	return ctx.Err()
 }
@@ -658,9 +650,7 @@ func (l *load) Finish(ctx context.Context) error {
 	l.t.s.db.mu.Lock()
 	defer l.t.s.db.mu.Unlock()
 	keys := make([]string, 0, len(l.rows))
-	for k := range l.rows {
-		keys = append(keys, k)
-	}
+	keys = slices.AppendSeq(keys, maps.Keys(l.rows))
 	sort.Strings(keys)
 	for _, k := range keys {
 		l.t.s.db.add(k, l.rows[k])

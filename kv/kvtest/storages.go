@@ -160,8 +160,7 @@ func loadDuplicate(f *fixture) {
 	}
 	err = l.Finish(f.ctx)
 	f.want(err, kv.ErrDuplicateKey)
-	var d *kv.DuplicateKeyError
-	if !errors.As(err, &d) || !bytes.Equal(d.Key, Key(id, "a")) {
+	if d, ok := errors.AsType[*kv.DuplicateKeyError](err); !ok || !bytes.Equal(d.Key, Key(id, "a")) {
 		f.Fatalf("duplicate %v", err)
 	}
 }

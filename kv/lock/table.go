@@ -24,6 +24,7 @@ package lock
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"hash/maphash"
 	"slices"
@@ -168,9 +169,7 @@ func isExclusive(m uint8) bool { return m == 2 || m == 4 }
 
 // NewTable returns an empty table.
 func NewTable(o Options) *Table {
-	if o.DeadlockAfter == 0 {
-		o.DeadlockAfter = deadlockAfter
-	}
+	o.DeadlockAfter = cmp.Or(o.DeadlockAfter, deadlockAfter)
 	t := &Table{opts: o, seed: maphash.MakeSeed()}
 	for i := range t.shards {
 		t.shards[i].objects = map[uint64]*object{}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
 )
@@ -22,12 +23,7 @@ func (n *Node) EnsureGroups(ctx context.Context) ([]kv.GroupID, error) {
 
 // Labelled returns the database's colocation (a set of tables that are sharded alike) with the given label, or nil.
 func Labelled(m *placement.Map, database uint32, label string) *placement.Colocation {
-	for _, c := range m.Colocations() {
-		if c.Database == database && c.Label == label {
-			return c
-		}
-	}
-	return nil
+	return sliceutil.First(m.Colocations(), func(c *placement.Colocation) bool { return c.Database == database && c.Label == label })
 }
 
 // UseColocation returns the colocation (a set of tables that are sharded alike) with the given label, locked against

@@ -10,6 +10,7 @@ import (
 
 	"datapunk/cluster/rpc"
 	"datapunk/internal/clock"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
 )
@@ -199,10 +200,7 @@ func (l *CutLog) releaseOthers(ctx context.Context) error {
 	if err := cmp.Or(err, l.db.host.Sure(ctx)); err != nil {
 		return err
 	}
-	var groups []kv.GroupID
-	for _, g := range all {
-		groups = append(groups, g.ID)
-	}
+	groups := sliceutil.Map(all, func(g GroupStatus) kv.GroupID { return g.ID })
 	return l.trimGroups(ctx, without(groups, append(l.last().groups(), kv.MetaGroup)), Cut{})
 }
 

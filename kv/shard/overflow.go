@@ -3,6 +3,7 @@ package shard
 import (
 	"bytes"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 )
 
@@ -80,7 +81,7 @@ func (t *Txn) ReadOverflow(key []byte, use func([]byte) error) (found bool, _ er
 
 // holdersOf returns the branches in which to look for a large value, most likely first. A shard move copies only
 // current values, so an older one may still be in the group from which the transaction read its row.
-func (t *Txn) holdersOf(at target, key []byte) (holders []*branch) {
+func (t *Txn) holdersOf(at target, key []byte) []*branch {
 	switch {
 	case at.rule == nil:
 		return []*branch{at.branch}
@@ -88,10 +89,7 @@ func (t *Txn) holdersOf(at target, key []byte) (holders []*branch) {
 		owner := t.valueBranch(at.colocation.Owner(at.rule.Bucket(key)))
 		return append([]*branch{owner}, t.branches...)
 	}
-	for _, group := range at.colocation.Groups() {
-		holders = append(holders, t.valueBranch(group))
-	}
-	return holders
+	return sliceutil.Map(at.colocation.Groups(), t.valueBranch)
 }
 
 // valueBranch returns the branch from which to read large values in a group, preferring an open local replica.

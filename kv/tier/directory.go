@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"datapunk/internal/durable"
+	"datapunk/internal/sliceutil"
 )
 
 // directory implements objectStore on a file system. It never creates its root, which may be on a disk that is not
@@ -32,10 +33,7 @@ func (d directory) ReadAt(_ context.Context, name string, p []byte, offset int64
 
 func (d directory) List(_ context.Context, folder string) (names []string, err error) {
 	entries, err := os.ReadDir(filepath.Join(string(d), folder))
-	for _, e := range entries {
-		names = append(names, folder+"/"+e.Name())
-	}
-	return names, err
+	return sliceutil.Map(entries, func(e os.DirEntry) string { return folder + "/" + e.Name() }), err
 }
 
 func (d directory) Remove(_ context.Context, name string) error {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"datapunk/internal/sliceutil"
 )
 
 // The values of Run.Reason, which says why keys are being loaded into the cache, and of Run.State. A run is capped if
@@ -53,13 +55,10 @@ func (w *Warmer) allowance(r *run) (bytes, uses int) {
 }
 
 // Runs returns the progress of the most recent warming jobs, oldest first.
-func (w *Warmer) Runs() (list []Run) {
+func (w *Warmer) Runs() []Run {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, r := range w.runs {
-		list = append(list, r.Run)
-	}
-	return list
+	return sliceutil.Map(w.runs, func(r *run) Run { return r.Run })
 }
 
 // start queues a warming job that loads the rows for keys into the cache. It cancels any unfinished job that was

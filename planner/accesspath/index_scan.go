@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/internal/optimization"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/threshold"
 	"datapunk/planner/cost"
 	"datapunk/planner/costsize"
@@ -226,11 +227,7 @@ func (s *Selector) matchPartial(index *desc.Relation, f *logical.TableRef,
 		return nil, nil, false, err
 	}
 	has := expr.Conjuncts(p)
-	for _, c := range conds {
-		if proof.Implies(s.Operator, has, c) {
-			known = append(known, c)
-		}
-	}
+	known = sliceutil.Filter(conds, func(c expr.Expr) bool { return proof.Implies(s.Operator, has, c) })
 	for _, e := range has {
 		if c, v := fixedValue(e); c != nil {
 			at := slices.IndexFunc(f.Cols, func(col logical.Col) bool { return col.ID == c.ID })

@@ -3,6 +3,7 @@ package accesspath
 import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -47,9 +48,7 @@ func (s *Selector) prunePartitions(f *logical.TableRef,
 	if !waits && !filter.Foreign(s.Catalog) { // user-defined functions are evaluated at run time
 		filter = nil
 	}
-	for _, oid := range kept {
-		leaves = append(leaves, s.Catalog.Relation(oid))
-	}
+	leaves = sliceutil.Map(kept, func(oid types.OID) *desc.Relation { return s.Catalog.Relation(oid) })
 	return leaves, filter, true
 }
 

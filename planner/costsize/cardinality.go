@@ -3,6 +3,7 @@ package costsize
 import (
 	"math"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
@@ -51,10 +52,7 @@ func (es *Estimator) MatchFraction(on []expr.Expr, right float64, leftCols,
 
 // Groups estimates the number of distinct keys among some rows.
 func (es *Estimator) Groups(keys []plan.SortKey, rows float64) float64 {
-	var list []expr.Expr
-	for _, k := range keys {
-		list = append(list, k.Expr)
-	}
+	list := sliceutil.Map(keys, func(k plan.SortKey) expr.Expr { return k.Expr })
 	return estimate.Groups(es.WithExprStats(list), rows, es.Lookup)
 }
 

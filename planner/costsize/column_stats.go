@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/stat"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
@@ -91,10 +92,7 @@ func (es *Estimator) DescribeTable(f *logical.TableRef, conds []expr.Expr) {
 			unique = append(unique, x.Index.Keys[0].Column)
 			continue
 		}
-		var columns []int16
-		for _, k := range x.Index.Keys {
-			columns = append(columns, k.Column)
-		}
+		columns := sliceutil.Map(x.Index.Keys, func(k desc.IndexKey) int16 { return k.Column })
 		if !slices.Contains(columns, 0) { // an expression
 			keys = append(keys, columns)
 		}

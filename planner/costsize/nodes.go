@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/cost"
 	"datapunk/planner/estimate"
@@ -59,10 +60,7 @@ func (es *Estimator) makeIncremental(n *plan.Sort) {
 	if n.Presorted == 0 {
 		return
 	}
-	var keys []expr.Expr
-	for _, k := range n.Keys[:n.Presorted] {
-		keys = append(keys, k.Expr)
-	}
+	keys := sliceutil.Map(n.Keys[:n.Presorted], func(k plan.SortKey) expr.Expr { return k.Expr })
 	in := n.Input.Estimate()
 	groups := estimate.Groups(es.WithExprStats(keys), in.Rows, es.Lookup)
 	work := groups * es.SortCost(in.Rows/groups, 0)

@@ -16,6 +16,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/budget"
 	"datapunk/internal/meter"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/sql/deparse"
@@ -153,11 +154,7 @@ func (m *builder) text(e expr.Expr) string {
 }
 
 func (m *builder) texts(list []expr.Expr) []string {
-	var out []string
-	for _, e := range list {
-		out = append(out, m.text(e))
-	}
-	return out
+	return sliceutil.Map(list, m.text)
 }
 
 // tableFunction describes a scan of XMLTABLE or JSON_TABLE.
@@ -340,10 +337,7 @@ func (m *builder) output(n *Node, columns []plan.Column) {
 	if len(columns) == 0 {
 		return
 	}
-	var out []string
-	for _, c := range columns {
-		out = append(out, m.columns[c.ID])
-	}
+	out := sliceutil.Map(columns, func(c plan.Column) string { return m.columns[c.ID] })
 	n.Props = append([]Property{{Name: "Output", Value: out, text: strings.Join(out, ", ")}}, n.Props...)
 }
 
@@ -460,10 +454,7 @@ func (m *builder) describe(n *Node, p plan.Node) {
 			break
 		}
 		n.Type = "Memoize"
-		list := make([]string, len(x.Keys))
-		for i, k := range x.Keys {
-			list[i] = m.text(k)
-		}
+		list := sliceutil.Map(x.Keys, m.text)
 		n.add("Cache Key", strings.Join(list, ", "))
 		n.add("Cache Mode", "binary")
 	case *plan.Nearest:
@@ -531,10 +522,7 @@ func (m *builder) describe(n *Node, p plan.Node) {
 		n.field("Strategy", "Hashed")
 		n.field("Partial Mode", "Simple")
 		m.inheritNames(x.Out, x.Input)
-		var keys []string
-		for _, c := range x.Input.Output() {
-			keys = append(keys, m.columns[c.ID])
-		}
+		keys := sliceutil.Map(x.Input.Output(), func(c plan.Column) string { return m.columns[c.ID] })
 		n.list("Group Key", keys)
 	case *plan.RecursiveUnion:
 		n.Type = "Recursive Union"
@@ -665,10 +653,7 @@ func (m *builder) scan(n *Node, x *plan.Scan) {
 		n.add("TID Cond", "CURRENT OF "+m.ident(x.Cursor))
 	case x.Index == nil:
 		m.on(n, "Seq Scan", x.Table, alias)
-		var summaries []string
-		for _, index := range x.Summaries {
-			summaries = append(summaries, m.ident(index.Name))
-		}
+		summaries := sliceutil.Map(x.Summaries, func(index *desc.Relation) string { return m.ident(index.Name) })
 		n.list("BRIN Indexes", summaries)
 	case x.Index == plan.TIDIndex:
 		kind := "Tid Scan"
@@ -781,8 +766,7 @@ func (m *builder) join(n *Node, x *plan.Join) {
 		hash.field("Node Type", "Hash")
 		inner.Relation = "Outer"
 		if inner.Actual != nil {
-			a := *inner.Actual
-			hash.Actual = &a
+			hash.Actual = new(*inner.Actual)
 			if n.Actual != nil && n.Actual.Loops > 0 {
 				hash.usage(n.Actual.Usage)
 			}

@@ -3,6 +3,7 @@ package explain
 import (
 	"strings"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 )
 
@@ -19,10 +20,7 @@ func (m *builder) fileScan(n *Node, x *plan.FileScan) {
 	if m.options.Verbose {
 		n.add("Function Call", m.text(x.Rows))
 	} else if args := x.Rows.Args; x.Rows.Spare > 0 {
-		var given []string
-		for _, e := range args[len(args)-x.Rows.Spare:] {
-			given = append(given, m.text(e))
-		}
+		given := sliceutil.Map(args[len(args)-x.Rows.Spare:], m.text)
 		n.add("Params Evaluated", strings.Join(given, ", "))
 	}
 	if m.options.Below != nil {

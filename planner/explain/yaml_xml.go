@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"strings"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/types/jsonb"
 )
 
@@ -85,10 +86,7 @@ func writeYAML(b *strings.Builder, m *markup, depth int) {
 		for _, item := range m.items {
 			b.WriteString(in + "- ")
 			if item.list { // a nested list is written on one line
-				parts := make([]string, len(item.items))
-				for i, x := range item.items {
-					parts[i] = x.scalar
-				}
+				parts := sliceutil.Map(item.items, func(x *markup) string { return x.scalar })
 				b.WriteString("[" + strings.Join(parts, ", ") + "]")
 				continue
 			}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -76,10 +77,7 @@ func (s *Split) sum(a *expr.Aggregate) expr.Expr {
 }
 
 func (s *Split) call(name string, args ...expr.Expr) expr.Expr {
-	var of []*types.Type
-	for _, a := range args {
-		of = append(of, a.Type())
-	}
+	of := sliceutil.Map(args, expr.Expr.Type)
 	f := s.builtin(name, of...)
 	return &expr.Call{Typing: expr.Of(f.Return), Func: f, Args: args}
 }

@@ -24,6 +24,7 @@ import (
 	"slices"
 	"strconv"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -169,11 +170,8 @@ func (s *Split) column(e expr.Expr) expr.Expr {
 }
 
 // Columns returns the result columns of the fragment.
-func (s *Split) Columns() (list []types.Field) {
-	for _, c := range s.cols {
-		list = append(list, types.Field{Name: c.Name, Type: c.Type, Mod: c.Mod})
-	}
-	return list
+func (s *Split) Columns() []types.Field {
+	return sliceutil.Map(s.cols, func(c logical.Col) types.Field { return types.Field{Name: c.Name, Type: c.Type, Mod: c.Mod} })
 }
 
 // Distinct returns, for each result column of the fragment, its number of distinct values according to the table

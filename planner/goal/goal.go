@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/maputil"
 	"datapunk/planner/clause"
 	"datapunk/planner/ordering"
 	"datapunk/planner/plan"
@@ -206,10 +207,7 @@ func (gt *Tracker) PresortedKeys(node plan.Node) int {
 	for n = len(keys); n > 0 && !ordering.Satisfies(node, keys[:n], true); {
 		n--
 	}
-	if o.presorted == nil {
-		o.presorted = map[plan.Node]int{}
-	}
-	o.presorted[node] = n
+	maputil.Put(&o.presorted, node, n)
 	return n
 }
 

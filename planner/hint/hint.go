@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // Kind is the category of a hint.
@@ -134,12 +135,7 @@ func (l *List) OnlyResultCache() bool {
 
 // Order returns the valid Leading hint, which prescribes the join order, or nil if there is none.
 func (l *List) Order() *Hint {
-	for _, h := range l.Hints {
-		if h.Kind == Leading && h.Valid() {
-			return h
-		}
-	}
-	return nil
+	return sliceutil.First(l.Hints, func(h *Hint) bool { return h.Kind == Leading && h.Valid() })
 }
 
 // Valid reports whether a hint can be applied: it has no error, and no later hint overrides it.

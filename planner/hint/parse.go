@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"datapunk/internal/regex"
+	"datapunk/internal/sliceutil"
 )
 
 const (
@@ -213,10 +214,7 @@ func (x item) String() string {
 	if x.list == nil {
 		return quoted(x.word)
 	}
-	var words []string
-	for _, in := range x.list {
-		words = append(words, in.String())
-	}
+	words := sliceutil.Map(x.list, item.String)
 	return "(" + strings.Join(words, " ") + ")"
 }
 
@@ -238,10 +236,7 @@ func name(word string) string {
 
 // names returns words as sorted identifiers.
 func names(words []string) []string {
-	list := make([]string, len(words))
-	for i, w := range words {
-		list[i] = name(w)
-	}
+	list := sliceutil.Map(words, name)
 	slices.Sort(list)
 	return list
 }

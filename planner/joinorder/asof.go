@@ -3,7 +3,9 @@ package joinorder
 import (
 	"slices"
 
+	"datapunk/internal/maputil"
 	"datapunk/internal/optimization"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/threshold"
 	"datapunk/planner/clause"
 	"datapunk/planner/hint"
@@ -37,10 +39,7 @@ func (en *Enumerator) asOfInput(q *logical.Query) (*subquery.AsOf, error) {
 	if l != nil {
 		l.Rows, err = en.planner.PlanQuery(l.Query)
 	}
-	if en.asOfs == nil {
-		en.asOfs = map[*logical.Query]*subquery.AsOf{}
-	}
-	en.asOfs[q] = l
+	maputil.Put(&en.asOfs, q, l)
 	return l, err
 }
 
@@ -58,9 +57,7 @@ func (en *Enumerator) asOfJoin(kind logical.JoinKind, left plan.Node, l *subquer
 		}
 		n.LeftKeys, order = append(n.LeftKeys, e), append(order, plan.SortKey{Expr: e})
 	}
-	for _, e := range l.Bounds {
-		n.On = append(n.On, en.subqueries.Substitute(e))
-	}
+	n.On = sliceutil.Map(l.Bounds, func(e expr.Expr) expr.Expr { return en.subqueries.Substitute(e) })
 	n.On, n.Left = append(n.On, on...), en.paths.InOrder(left, order)
 	n.Out = slices.Concat(n.Left.Output(), n.Right.Output())
 	for _, e := range slices.Concat(n.On, l.Targets) {
@@ -113,9 +110,7 @@ func (en *Enumerator) lateralAsOfJoin(kind logical.JoinKind, left, right plan.No
 	}
 	p := &plan.Project{Unary: plan.Unary{Input: n}}
 	p.Out, p.Est = slices.Concat(left.Output(), right.Output()), n.Est
-	for _, c := range left.Output() {
-		p.Exprs = append(p.Exprs, &expr.Column{Typing: c.Typing, ID: c.ID, Name: c.Name})
-	}
+	p.Exprs = sliceutil.Map(left.Output(), func(c plan.Column) expr.Expr { return &expr.Column{Typing: c.Typing, ID: c.ID, Name: c.Name} })
 	for _, c := range right.Output() {
 		e := values[c.ID]
 		if kind == logical.Left {

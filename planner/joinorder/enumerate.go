@@ -149,12 +149,7 @@ func joinsWholeComponents(groups []uint64, left, right uint64) bool {
 }
 
 func connected(joins []Condition, left, right uint64) bool {
-	for _, j := range joins {
-		if j.Rels&left != 0 && j.Rels&right != 0 && j.Rels&^(left|right) == 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(joins, func(j Condition) bool { return j.Rels&left != 0 && j.Rels&right != 0 && j.Rels&^(left|right) == 0 })
 }
 
 // tryInnerJoin costs the inner join of the relation sets left and right, if their LATERAL references allow that order.

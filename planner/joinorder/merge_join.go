@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/estimate"
 	"datapunk/planner/ordering"
@@ -40,10 +41,8 @@ func (en *Enumerator) mergeJoins(left, right plan.Node, on []expr.Expr, pairs []
 		if len(keys) == 0 {
 			return
 		}
-		for _, o := range orders {
-			if slices.Equal(o, keys) {
-				return
-			}
+		if slices.ContainsFunc(orders, func(o []mergeKey) bool { return slices.Equal(o, keys) }) {
+			return
 		}
 		orders = append(orders, keys)
 	}
@@ -226,10 +225,7 @@ func existingOrder(node plan.Node, exprs []expr.Expr) []mergeKey {
 		return out
 	case *plan.Join:
 		if ordering.JoinKeepsOrder(n) {
-			moved := make([]expr.Expr, len(exprs))
-			for i, e := range exprs {
-				moved[i] = ordering.LeftKey(n, e)
-			}
+			moved := sliceutil.Map(exprs, func(e expr.Expr) expr.Expr { return ordering.LeftKey(n, e) })
 			return existingOrder(n.Left, moved)
 		}
 	}

@@ -3,6 +3,7 @@ package joinorder
 import (
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
@@ -36,12 +37,7 @@ func (h *SpecialJoin) applicableTo(set uint64) *SpecialJoin {
 	if h.Needs&^set == 0 {
 		return h
 	}
-	for _, other := range h.variants {
-		if other.Needs&^set == 0 {
-			return other
-		}
-	}
-	return nil
+	return sliceutil.First(h.variants, func(other *SpecialJoin) bool { return other.Needs&^set == 0 })
 }
 
 // AddVariants lets a join on a single equality be placed earlier. If its condition is a.x = s.x and the query also has

@@ -3,6 +3,7 @@ package pass
 import (
 	"slices"
 
+	"datapunk/internal/maputil"
 	"datapunk/internal/optimization"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
@@ -26,10 +27,7 @@ func (x *Context) adaptiveLimits() {
 				limit.Fallback = nil
 				return
 			}
-			if x.Plan.LimitFallbacks == nil {
-				x.Plan.LimitFallbacks = map[plan.Node]*plan.LimitFallback{}
-			}
-			x.Plan.LimitFallbacks[f.Walk] = f
+			maputil.Put(&x.Plan.LimitFallbacks, f.Walk, f)
 		})
 	}
 }

@@ -163,6 +163,5 @@ func (x *Context) readTwice(node plan.Node, needed columnSet) (first, second pla
 		scan.Out, scan.Est = node.Output(),
 			plan.Estimate{Rows: rows, Total: rows * x.Cost.MaterialRow * float64(1+len(node.Output()))}
 	}
-	again := *scan
-	return scan, &again
+	return scan, new(*scan)
 }

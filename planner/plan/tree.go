@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -56,9 +57,7 @@ func WithColumns(node Node, out []Column) Node {
 	}
 	p := &Project{Unary: Unary{Input: node}}
 	p.Out, p.Est = out, *node.Estimate()
-	for _, c := range out {
-		p.Exprs = append(p.Exprs, &expr.Column{Typing: c.Typing, ID: c.ID, Name: c.Name})
-	}
+	p.Exprs = sliceutil.Map(out, func(c Column) expr.Expr { return &expr.Column{Typing: c.Typing, ID: c.ID, Name: c.Name} })
 	return p
 }
 
@@ -78,12 +77,7 @@ func BreakEvenRuns(set float64, root Node) int {
 
 // HasColumn reports whether a node outputs a column.
 func HasColumn(n Node, column expr.ColumnID) bool {
-	for _, c := range n.Output() {
-		if c.ID == column {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(n.Output(), func(c Column) bool { return c.ID == column })
 }
 
 // SwappedKind maps a join kind to the equivalent kind with the two inputs swapped, such as left join to right join.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -85,10 +86,7 @@ func (ctx *Context) UniqueKeys(f *logical.TableRef) (keys [][]int16) {
 			// considers equal. It would not prove that the column is unique.
 			continue
 		}
-		var columns []int16
-		for _, k := range x.Index.Keys {
-			columns = append(columns, k.Column)
-		}
+		columns := sliceutil.Map(x.Index.Keys, func(k desc.IndexKey) int16 { return k.Column })
 		if !slices.Contains(columns, 0) { // an expression
 			keys = append(keys, columns)
 		}

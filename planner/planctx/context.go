@@ -5,6 +5,7 @@
 package planctx
 
 import (
+	"cmp"
 	"math"
 
 	"datapunk/catalog"
@@ -60,12 +61,8 @@ type Context struct {
 
 // New returns the context for one statement, with defaults for the options that are not set.
 func New(snapshot catalog.Snapshot, stats stat.Source, opts Options) Context {
-	if opts.CollapseLimit == 0 {
-		opts.CollapseLimit = 9
-	}
-	if opts.Snapshot == 0 {
-		opts.Snapshot = math.MaxUint64
-	}
+	opts.CollapseLimit = cmp.Or(opts.CollapseLimit, 9)
+	opts.Snapshot = cmp.Or(opts.Snapshot, math.MaxUint64)
 	if opts.Rounds == 0 {
 		opts.Rounds = 10
 	}

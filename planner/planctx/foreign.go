@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/maputil"
 	"datapunk/sql/fdw"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -28,10 +29,7 @@ func (ctx *Context) openForeign(rel *desc.Relation) *ForeignTable {
 	if t.Wrapper, t.Table, t.Err = fdw.Open(ctx.Catalog, rel); t.Err == nil {
 		t.Estimate = t.Wrapper.Estimate(ctx.Opts.Env, t.Table)
 	}
-	if ctx.Foreign == nil {
-		ctx.Foreign = map[types.OID]*ForeignTable{}
-	}
-	ctx.Foreign[rel.OID] = t
+	maputil.Put(&ctx.Foreign, rel.OID, t)
 	return t
 }
 

@@ -3,6 +3,7 @@ package planctx
 import (
 	"slices"
 
+	"datapunk/internal/maputil"
 	"datapunk/planner/clause"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
@@ -86,10 +87,7 @@ func (ctx *Context) OuterRefsOf(node plan.Node) OuterRefs {
 			add(OuterColumn{Id: id})
 		}
 	}
-	if ctx.outerRefs == nil {
-		ctx.outerRefs = map[plan.Node]OuterRefs{}
-	}
-	ctx.outerRefs[node] = o
+	maputil.Put(&ctx.outerRefs, node, o)
 	return o
 }
 

@@ -1,6 +1,8 @@
 package predicate
 
 import (
+	"slices"
+
 	"datapunk/planner/clause"
 	"datapunk/planner/estimate"
 	"datapunk/planner/rewrite"
@@ -47,12 +49,7 @@ func (s *Simplifier) Contradictory(conds []expr.Expr) bool {
 	if len(nulls) == 0 {
 		return false
 	}
-	for _, c := range conds {
-		if rewrite.IsStrictIn(c, clause.InSet(nulls)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(conds, func(c expr.Expr) bool { return rewrite.IsStrictIn(c, clause.InSet(nulls)) })
 }
 
 // columnAndConstant returns the operands of a comparison between a column and a constant, or nil.

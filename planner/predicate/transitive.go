@@ -3,6 +3,7 @@ package predicate
 import (
 	"slices"
 
+	"datapunk/internal/maputil"
 	"datapunk/internal/optimization"
 	"datapunk/planner/clause"
 	"datapunk/planner/estimate"
@@ -61,10 +62,7 @@ func deriveComparisons(equalities, known []expr.Expr, of func(expr.ColumnID) boo
 		for i, k := range equal.Classes {
 			for _, other := range k.Columns {
 				if other.ID == c.ID {
-					if byClass == nil {
-						byClass = map[int][]expr.Expr{}
-					}
-					byClass[i] = append(byClass[i], e)
+					maputil.Put(&byClass, i, append(byClass[i], e))
 				}
 			}
 		}

@@ -1,6 +1,7 @@
 package rewrite
 
 import (
+	"datapunk/internal/maputil"
 	"datapunk/planner/estimate"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -17,10 +18,7 @@ func ConstantEqualities(conds []expr.Expr) map[expr.ColumnID]*expr.Call {
 		}
 		for k, a := range call.Args {
 			if col, ok := relabelled(a); ok && RowIndependent(call.Args[1-k]) && call.Args[1-k].Type() == a.Type() {
-				if found == nil {
-					found = map[expr.ColumnID]*expr.Call{}
-				}
-				found[col.ID] = call
+				maputil.Put(&found, col.ID, call)
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package rewrite
 import (
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 )
 
@@ -16,10 +17,7 @@ func FactorOr(conds []expr.Expr) []expr.Expr {
 			out = append(out, c)
 			continue
 		}
-		arms := make([][]expr.Expr, len(or.Args))
-		for i, a := range or.Args {
-			arms[i] = expr.Conjuncts(a)
-		}
+		arms := sliceutil.Map(or.Args, expr.Conjuncts)
 		var common []expr.Expr
 		for _, e := range arms[0] {
 			if !slices.ContainsFunc(arms[1:], func(arm []expr.Expr) bool { return !Contains(arm, e) }) {
@@ -57,12 +55,7 @@ func OrRestriction(e expr.Expr, over func(expr.Expr) bool) expr.Expr {
 	}
 	out := &expr.Or{Typing: or.Typing}
 	for _, arm := range or.Args {
-		var own []expr.Expr
-		for _, c := range expr.Conjuncts(arm) {
-			if over(c) && !expr.HasSubquery(c) {
-				own = append(own, c)
-			}
-		}
+		own := sliceutil.Filter(expr.Conjuncts(arm), func(c expr.Expr) bool { return over(c) && !expr.HasSubquery(c) })
 		if len(own) == 0 {
 			return nil
 		}

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -23,12 +24,7 @@ func PushPredicates(q *logical.Query, cols []logical.Col, conds []expr.Expr) (ou
 	for i, c := range cols {
 		positions[c.ID] = i
 	}
-	var visible []logical.Target
-	for _, t := range q.Targets {
-		if !t.Junk {
-			visible = append(visible, t)
-		}
-	}
+	visible := sliceutil.Filter(q.Targets, func(t logical.Target) bool { return !t.Junk })
 	switch {
 	case q.SetOp != nil:
 		return pushBranches(q, positions, visible, conds)
@@ -80,10 +76,8 @@ func canFilterBelow(q *logical.Query, e expr.Expr) bool {
 	if !plain || q.Grouped && !dependsOnlyOn(e, groupKeys(q), q.Outer) {
 		return false
 	}
-	for _, w := range q.Windows {
-		if !dependsOnlyOn(e, w.Partition, q.Outer) {
-			return false
-		}
+	if slices.ContainsFunc(q.Windows, func(w logical.WindowSpec) bool { return !dependsOnlyOn(e, w.Partition, q.Outer) }) {
+		return false
 	}
 	if len(q.On) == 0 {
 		return true

@@ -3,6 +3,7 @@ package rewrite
 import (
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -40,10 +41,7 @@ func (u unusedRemover) itemKeys(item logical.FromItem) (cols []expr.ColumnID, ke
 	case *logical.SubqueryRef:
 		list(f.Cols, f.Mark)
 		for _, positions := range u.queryKeys(f.Query) {
-			var key []expr.ColumnID
-			for _, p := range positions {
-				key = append(key, f.Cols[p].ID)
-			}
+			key := sliceutil.Map(positions, func(p int) expr.ColumnID { return f.Cols[p].ID })
 			keys = append(keys, key)
 		}
 	case *logical.Join:
@@ -100,10 +98,7 @@ func (u unusedRemover) queryKeys(q *logical.Query) (keys [][]int) {
 	case len(q.From) == 1:
 		_, below := u.itemKeys(q.From[0])
 		for _, key := range below {
-			var list []expr.Expr
-			for _, id := range key {
-				list = append(list, &expr.Column{ID: id})
-			}
+			list := sliceutil.Map(key, func(id expr.ColumnID) expr.Expr { return &expr.Column{ID: id} })
 			among(list, func(t logical.Target, e expr.Expr) bool {
 				c, ok := t.Expr.(*expr.Column)
 				return ok && c.ID == e.(*expr.Column).ID

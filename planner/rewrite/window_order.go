@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -29,10 +30,7 @@ func OrderWindows(q *logical.Query) *logical.Query {
 		})
 	}
 	positions := sortRefsOf(q)
-	orders := make([][]sortItem, len(q.Windows))
-	for i, w := range q.Windows {
-		orders[i] = positions.of(w)
-	}
+	orders := sliceutil.Map(q.Windows, func(w logical.WindowSpec) []sortItem { return positions.of(w) })
 	order := make([]int, len(q.Windows))
 	for i := range order {
 		order[i] = i

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/internal/optimization"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/costsize"
 	"datapunk/planner/estimate"
@@ -121,10 +122,8 @@ func (s *Search) aggregate(q *logical.Query, in plan.Node, targets []logical.Tar
 		expr.Walk(e, func(e expr.Expr) bool {
 			switch n := e.(type) {
 			case *expr.Aggregate:
-				for _, k := range swaps {
-					if sameValue(k.e, n) {
-						return false
-					}
+				if slices.ContainsFunc(swaps, func(k known) bool { return sameValue(k.e, n) }) {
+					return false
 				}
 				if err := s.planSubplans(n); err != nil {
 					failed = err
@@ -132,19 +131,14 @@ func (s *Search) aggregate(q *logical.Query, in plan.Node, targets []logical.Tar
 				a.Calls = append(a.Calls, n)
 				return false
 			case *expr.Grouping:
-				for _, k := range swaps {
-					if expr.Equal(k.e, n) {
-						return false
-					}
+				if slices.ContainsFunc(swaps, func(k known) bool { return expr.Equal(k.e, n) }) {
+					return false
 				}
 			}
 			return true
 		})
 	}
-	var positions []expr.Expr
-	for _, t := range targets {
-		positions = append(positions, t.Expr)
-	}
+	positions := sliceutil.Map(targets, func(t logical.Target) expr.Expr { return t.Expr })
 	if having != nil {
 		positions = append(positions, having)
 	}

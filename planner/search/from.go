@@ -6,6 +6,7 @@ import (
 
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/costsize"
 	"datapunk/planner/estimate"
@@ -373,9 +374,7 @@ func addMark(node plan.Node, mark logical.Mark) plan.Node {
 		return node
 	}
 	p := &plan.Project{Unary: plan.Unary{Input: node}}
-	for _, c := range node.Output() {
-		p.Exprs = append(p.Exprs, &expr.Column{Typing: c.Typing, ID: c.ID, Name: c.Name})
-	}
+	p.Exprs = sliceutil.Map(node.Output(), func(c plan.Column) expr.Expr { return &expr.Column{Typing: c.Typing, ID: c.ID, Name: c.Name} })
 	p.Exprs = append(p.Exprs, expr.NewConst(types.BoolType, true))
 	p.Out = append(append(p.Out, node.Output()...),
 		plan.Column{ID: expr.ColumnID(mark), Typing: expr.Bool(), Name: "mark"})

@@ -124,10 +124,8 @@ func (s *Search) planDecorrelated(free *logical.Query, left []expr.Expr, outer [
 	root plan.Node) (*plan.Set, error) {
 	set := map[expr.ColumnID]bool{}
 	s.collectColumns(free, set, false)
-	for _, id := range outer {
-		if set[id] {
-			return nil, nil
-		}
+	if slices.ContainsFunc(outer, func(id expr.ColumnID) bool { return set[id] }) {
+		return nil, nil
 	}
 	node, err := s.query(free)
 	if err != nil {

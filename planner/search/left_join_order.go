@@ -3,6 +3,7 @@ package search
 import (
 	"maps"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/joinorder"
 	"datapunk/planner/plan"
@@ -116,10 +117,7 @@ func (s *Search) planLeftJoin(o leftJoin, known []expr.Expr,
 	left map[expr.ColumnID]bool) (*joinorder.SpecialJoin, error) {
 	leftCols, rightCols := maps.Clone(left), map[expr.ColumnID]bool{}
 	s.subqueries.AddColumns(o.right, rightCols)
-	var on []expr.Expr
-	for _, c := range o.on {
-		on = append(on, s.subqueries.Substitute(c))
-	}
+	on := sliceutil.Map(o.on, func(c expr.Expr) expr.Expr { return s.subqueries.Substitute(c) })
 	conds, keep, more := s.splitJoinConditions(o.right, s.predicates.FoldConstants(on), known, leftCols, rightCols)
 	return s.planNullableSide(logical.Left, o.right, conds, keep, more, leftCols)
 }

@@ -3,7 +3,9 @@ package search
 import (
 	"slices"
 
+	"datapunk/internal/maputil"
 	"datapunk/internal/optimization"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/estimate"
 	"datapunk/planner/joinorder"
@@ -172,9 +174,7 @@ func (s *Search) planNullableSide(kind logical.JoinKind, right logical.FromItem,
 	}
 	s.recordRestrictions(more.Restrictions)
 	h := &joinorder.SpecialJoin{Kind: kind, Right: node}
-	for _, c := range keep {
-		h.On = append(h.On, s.subqueries.Substitute(c))
-	}
+	h.On = sliceutil.Map(keep, func(c expr.Expr) expr.Expr { return s.subqueries.Substitute(c) })
 	h.On = s.predicates.FoldConstants(h.On) // a column may have become a constant
 	for _, c := range h.On {
 		if err := s.planSubplans(c); err != nil {
@@ -221,10 +221,7 @@ func (s *Search) reduceOuterJoin(join [2]expr.ColumnID, kind logical.JoinKind, c
 	case kind == logical.Left && rejects(right):
 		kind = logical.Inner
 	}
-	if s.reducedJoins == nil {
-		s.reducedJoins = map[[2]expr.ColumnID]logical.JoinKind{}
-	}
-	s.reducedJoins[join] = kind
+	maputil.Put(&s.reducedJoins, join, kind)
 	return kind
 }
 
@@ -245,9 +242,7 @@ func (s *Search) addNullColumns(node, other plan.Node) plan.Node {
 	}
 	p := &plan.Project{Unary: plan.Unary{Input: node}}
 	p.Out, p.Est = slices.Concat(node.Output(), other.Output()), *node.Estimate()
-	for _, c := range node.Output() {
-		p.Exprs = append(p.Exprs, &expr.Column{Typing: c.Typing, ID: c.ID, Name: c.Name})
-	}
+	p.Exprs = sliceutil.Map(node.Output(), func(c plan.Column) expr.Expr { return &expr.Column{Typing: c.Typing, ID: c.ID, Name: c.Name} })
 	for _, c := range other.Output() {
 		p.Exprs = append(p.Exprs, &expr.Const{Typing: c.Typing, Value: vector.NullConst(c.T)})
 	}

@@ -3,6 +3,7 @@ package search
 import (
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
@@ -18,9 +19,7 @@ func (s *Search) recheck(q *logical.Query, t *logical.TableRef) (*plan.Recheck, 
 		r.Columns = append(r.Columns, clause.PlanColumn(col))
 		r.Numbers = append(r.Numbers, col.Number)
 	}
-	for _, e := range t.Secure {
-		r.Conds = append(r.Conds, s.subqueries.Substitute(e))
-	}
+	r.Conds = sliceutil.Map(t.Secure, func(e expr.Expr) expr.Expr { return s.subqueries.Substitute(e) })
 	s.recheckRows(r, q, own)
 	if !q.Barred { // if a plain predicate rejects the updated row, no subquery has to run
 		subqueriesLast(r.Conds[len(t.Secure):])
@@ -107,9 +106,5 @@ func (s *Search) recheckSide(r *plan.Recheck, item logical.FromItem, on []expr.E
 
 // conjuncts splits a predicate at its top-level ANDs, and replaces the columns of pulled-up subqueries in each part.
 func (s *Search) conjuncts(e expr.Expr) []expr.Expr {
-	var out []expr.Expr
-	for _, c := range expr.Conjuncts(e) {
-		out = append(out, s.subqueries.Substitute(c))
-	}
-	return out
+	return sliceutil.Map(expr.Conjuncts(e), func(c expr.Expr) expr.Expr { return s.subqueries.Substitute(c) })
 }

@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 
+	"datapunk/internal/maputil"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/joinorder"
 	"datapunk/planner/plan"
@@ -33,10 +35,7 @@ func (s *Search) cachedRightSide(q *logical.Query, conds []expr.Expr,
 	}
 	node, err := planSide()
 	if err == nil && !s.CostingSemiJoins {
-		if s.semiJoinCache == nil {
-			s.semiJoinCache = map[*logical.Query]cachedSide{}
-		}
-		s.semiJoinCache[q] = cachedSide{planConds: conds, node: node}
+		maputil.Put(&s.semiJoinCache, q, cachedSide{planConds: conds, node: node})
 	}
 	return node, err
 }
@@ -111,9 +110,7 @@ func (s *Search) applySemiJoin(b joinorder.Best, j subquery.SemiJoin) (joinorder
 // planSemiJoin plans the right side of a semi-join or anti-join. left are the columns that its left side may have.
 func (s *Search) planSemiJoin(j subquery.SemiJoin, left map[expr.ColumnID]bool) (*joinorder.SpecialJoin, error) {
 	h := &joinorder.SpecialJoin{Kind: j.Kind}
-	for _, c := range j.On {
-		h.On = append(h.On, s.subqueries.Substitute(c))
-	}
+	h.On = sliceutil.Map(j.On, func(c expr.Expr) expr.Expr { return s.subqueries.Substitute(c) })
 	q := j.Query
 	if !s.subqueries.IsSimple(clause.WithoutOrder(q)) {
 		var err error

@@ -1,6 +1,8 @@
 package search
 
 import (
+	"slices"
+
 	"datapunk/planner/clause"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
@@ -84,10 +86,8 @@ func (s *Search) windows(node plan.Node, specs []logical.WindowSpec, targets []l
 			if !ok {
 				return true
 			}
-			for _, c := range calls[w.Spec] {
-				if sameValue(c, w) {
-					return false
-				}
+			if slices.ContainsFunc(calls[w.Spec], func(c *expr.Window) bool { return sameValue(c, w) }) {
+				return false
 			}
 			calls[w.Spec] = append(calls[w.Spec], w)
 			return false

@@ -3,7 +3,9 @@ package subquery
 import (
 	"slices"
 
+	"datapunk/internal/maputil"
 	"datapunk/internal/optimization"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
@@ -60,10 +62,7 @@ func (rw *Rewriter) impliedConstants(j SemiJoin) (conds []expr.Expr) {
 	}
 	rw.PullTargets(q)
 	defer rw.RestoreTargets(q)
-	var all []expr.Expr
-	for _, c := range slices.Concat(j.On, expr.Conjuncts(q.Where)) {
-		all = append(all, rw.Substitute(c))
-	}
+	all := sliceutil.Map(slices.Concat(j.On, expr.Conjuncts(q.Where)), rw.Substitute)
 	var own map[expr.ColumnID]bool
 	for i, c := range rw.predicates.PropagateConstants(all, rewrite.ConstantEqualities(all)) {
 		if c == all[i] {
@@ -217,10 +216,7 @@ func (rw *Rewriter) Simplified(sub *expr.Subquery) *logical.Query {
 	}
 	bare := rewrite.SimplifyExists(q)
 	if bare != q {
-		if rw.existsCache == nil {
-			rw.existsCache = map[*logical.Query]*logical.Query{}
-		}
-		rw.existsCache[q] = bare
+		maputil.Put(&rw.existsCache, q, bare)
 	}
 	return bare
 }

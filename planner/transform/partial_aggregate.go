@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
@@ -103,9 +104,7 @@ func (p *aggregateSplitter) finalPivot(a *expr.Aggregate) expr.Expr {
 	var each expr.Expr
 	if choice, ok := onlyCase(a.Args); ok {
 		picked := &expr.Case{Typing: a.Typing, Arg: choice.Arg, Else: first(choice.Else)}
-		for _, w := range choice.Whens {
-			picked.Whens = append(picked.Whens, expr.When{Cond: w.Cond, Result: first(w.Result)})
-		}
+		picked.Whens = sliceutil.Map(choice.Whens, func(w expr.When) expr.When { return expr.When{Cond: w.Cond, Result: first(w.Result)} })
 		if picked.Else == nil || slices.ContainsFunc(picked.Whens, func(w expr.When) bool { return w.Result == nil }) {
 			return nil
 		}

@@ -18,6 +18,7 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/condlock"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 )
@@ -307,11 +308,8 @@ func (k *Keeper) write(ctx context.Context, closing bool) error {
 	return nil
 }
 
-func preparedNames(db kv.DB) (names []string) {
-	for _, p := range db.Prepared() {
-		names = append(names, p.Name)
-	}
-	return names
+func preparedNames(db kv.DB) []string {
+	return sliceutil.Map(db.Prepared(), func(p kv.Prepared) string { return p.Name })
 }
 
 // mayAppend fails unless the line can go on in the target (K4, K5, K7).

@@ -3,6 +3,7 @@ package incremental
 import (
 	"datapunk/catalog"
 	"datapunk/executor/dml"
+	"datapunk/internal/maputil"
 	"datapunk/server/incremental/dataflow"
 	"datapunk/types"
 )
@@ -37,8 +38,5 @@ func (c *circuitCache) put(s catalog.Snapshot, view types.OID, k *compiled) {
 	if c.version != s.Version() || len(c.idle) >= maxCachedCircuits || k.circuit == nil || !k.circuit.Reusable() {
 		return
 	}
-	if c.idle == nil {
-		c.idle = map[types.OID]*compiled{}
-	}
-	c.idle[view] = k
+	maputil.Put(&c.idle, view, k)
 }

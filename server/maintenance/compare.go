@@ -13,6 +13,7 @@ import (
 	"datapunk/executor/verify"
 	"datapunk/index/column"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/txn"
 	"datapunk/types"
@@ -33,10 +34,7 @@ func Transient(err error) bool {
 
 // ColumnNames returns "column a" or "columns a, b".
 func ColumnNames(r *desc.Relation, numbers []int16) string {
-	var names []string
-	for _, n := range slices.Sorted(slices.Values(numbers)) {
-		names = append(names, format.QuoteIdent(r.Columns[n-1].Name))
-	}
+	names := sliceutil.Map(slices.Sorted(slices.Values(numbers)), func(n int16) string { return format.QuoteIdent(r.Columns[n-1].Name) })
 	if len(names) == 1 {
 		return "column " + names[0]
 	}

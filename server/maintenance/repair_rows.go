@@ -14,6 +14,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
 	"datapunk/types"
@@ -153,10 +154,7 @@ func (m Runner) repairRows(ctx context.Context, r *desc.Relation, write func(cat
 
 // writeRows runs a rowWrite in a transaction of its own. It keeps other writers out, who would miss a row that has moved.
 func (m Runner) writeRows(ctx context.Context, oid types.OID, write func(catalog.Snapshot, *desc.Relation) rowWrite, ctids []int64) (written int, _ error) {
-	var list []string
-	for _, ctid := range ctids {
-		list = append(list, fmt.Sprintf(`"(%d,%d)"`, ctid>>16, ctid&(1<<16-1)))
-	}
+	list := sliceutil.Map(ctids, func(ctid int64) string { return fmt.Sprintf(`"(%d,%d)"`, ctid>>16, ctid&(1<<16-1)) })
 	var refusal error
 	err := m.env.Do(ctx, func(s ext.Session) error {
 		w, err := m.lockForWrite(s, oid, write)

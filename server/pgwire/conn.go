@@ -224,8 +224,7 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 	for conn.serving = true; ; {
 		kind, body, err := conn.next()
 		if err != nil {
-			var e *pgerr.Error
-			if errors.As(err, &e) {
+			if e, ok := errors.AsType[*pgerr.Error](err); ok {
 				conn.fail(e)
 				conn.flush()
 			}

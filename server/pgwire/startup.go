@@ -117,9 +117,7 @@ func (c *Conn) open(code uint32, body []byte) error {
 	if user == "" {
 		return fatal(pgerr.InvalidAuthorizationSpecification, "no PostgreSQL user name specified in startup packet")
 	}
-	if database == "" {
-		database = user
-	}
+	database = cmp.Or(database, user)
 	if code != protocol3 || len(unknown) > 0 {
 		c.begin('v')
 		c.int32(protocol3)

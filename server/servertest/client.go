@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/testsize"
 	"datapunk/server/config"
 	"datapunk/server/node"
@@ -45,10 +46,7 @@ func (c QueryClient) Query(statements ...string) string {
 		}
 		lines = nil
 		for _, row := range results[0].Rows {
-			var values []string
-			for _, v := range row {
-				values = append(values, string(v))
-			}
+			values := sliceutil.Map(row, func(v []byte) string { return string(v) })
 			lines = append(lines, strings.Join(values, "|"))
 		}
 	}
@@ -95,10 +93,7 @@ func (e *Client) Try(sql string) (string, error) {
 	}
 	var rows []string
 	for _, row := range results[len(results)-1].Rows {
-		var values []string
-		for _, v := range row {
-			values = append(values, string(v))
-		}
+		values := sliceutil.Map(row, func(v []byte) string { return string(v) })
 		rows = append(rows, strings.Join(values, "|"))
 	}
 	return strings.Join(rows, " "), nil

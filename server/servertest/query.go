@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/server/nodetest"
 )
 
@@ -116,8 +117,7 @@ func Exec(t *testing.T, conn *pgx.Conn, list ...string) {
 
 // SQLState returns the code of a server's error.
 func SQLState(err error) string {
-	var e *pgconn.PgError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return e.Code
 	}
 	return ""
@@ -132,10 +132,7 @@ func Rows(t *testing.T, conn *pgconn.PgConn, sql string) []string {
 	}
 	var list []string
 	for _, row := range results[0].Rows {
-		values := make([]string, len(row))
-		for i, v := range row {
-			values[i] = string(v)
-		}
+		values := sliceutil.Map(row, func(v []byte) string { return string(v) })
 		list = append(list, strings.Join(values, "\t"))
 	}
 	return list

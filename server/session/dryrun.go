@@ -9,6 +9,7 @@ import (
 	"datapunk/ext/engine/dryrun"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 	"datapunk/server/auth/login"
 	"datapunk/server/command/simulate"
 	"datapunk/server/pgwire/client"
@@ -131,10 +132,7 @@ func (d dryRun) Execute(ctx context.Context, sql string, st *parser.Statement) e
 	if _, err := s.analyzeQuery(p, st.Node, nil); err != nil {
 		return err
 	}
-	var params []*vector.Vector
-	for _, t := range p.Params {
-		params = append(params, vector.NullConst(t))
-	}
+	params := sliceutil.Map(p.Params, vector.NullConst)
 	x, err := s.prepareIn(ctx, p, st.Node, params)
 	if err != nil {
 		return err

@@ -3,6 +3,7 @@ package session
 import (
 	"datapunk/catalog/desc"
 	"datapunk/index/inverted"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/sql/function"
 )
@@ -11,12 +12,7 @@ import (
 
 // executionOf returns the running plan that a function is called by, or nil.
 func (s *Session) executionOf(env *function.Env) *execution {
-	for _, x := range s.active {
-		if x.env.Env.Env == env {
-			return x
-		}
-	}
-	return nil
+	return sliceutil.First(s.active, func(x *execution) bool { return x.env.Env.Env == env })
 }
 
 // Execution numbers the runs of the plan that env belongs to. It is 0 if there is none.

@@ -13,6 +13,7 @@ import (
 	"datapunk/executor/procedure"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv/shard/placement"
 	"datapunk/planner/plan"
 	"datapunk/server/cluster/distsql"
@@ -590,10 +591,7 @@ func (s *Session) authorize(k *cachedPlan, snapshot catalog.Snapshot) error {
 
 // measure records the sizes of the tables that a plan may read.
 func (k *cachedPlan) measure(now tablestats.Provider) {
-	var tables []types.OID
-	for _, u := range slices.Concat(k.plan.Uses, k.plan.Parts) {
-		tables = append(tables, u.Relation)
-	}
+	tables := sliceutil.Map(slices.Concat(k.plan.Uses, k.plan.Parts), func(u logical.Use) types.OID { return u.Relation })
 	for _, a := range k.plan.Choices {
 		tables = append(tables, a.Leaves...)
 	}

@@ -6,6 +6,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/server/auth/login"
 	"datapunk/server/resource/governor"
@@ -128,10 +129,7 @@ func (s *Session) loginQuotas() (quotas []string) {
 
 // checkGroupHolders refuses to drop or demote a superuser whose settings store a resource group.
 func (s *Session) checkGroupHolders(node *pg.Node) error {
-	var roles []*pg.RoleSpec
-	for _, role := range node.GetDropRoleStmt().GetRoles() {
-		roles = append(roles, role.GetRoleSpec())
-	}
+	roles := sliceutil.Map(node.GetDropRoleStmt().GetRoles(), (*pg.Node).GetRoleSpec)
 	for _, option := range node.GetAlterRoleStmt().GetOptions() {
 		if d := option.GetDefElem(); d.GetDefname() == "superuser" && !d.GetArg().GetBoolean().GetBoolval() {
 			roles = append(roles, node.GetAlterRoleStmt().Role)

@@ -10,6 +10,7 @@ import (
 	"datapunk/executor/agenda"
 	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/command/simulate"
@@ -58,9 +59,7 @@ func (r *routines) Snapshot() (format.Snapshot, error) {
 		return format.Snapshot{}, err
 	}
 	snapshot := format.Snapshot{Min: uint64(p.Min), Next: uint64(p.Next)}
-	for _, x := range p.Running {
-		snapshot.Running = append(snapshot.Running, uint64(x))
-	}
+	snapshot.Running = sliceutil.Map(p.Running, func(x kv.XID) uint64 { return uint64(x) })
 	return snapshot, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/server/runtime/trigger"
 	"datapunk/sql/bind"
@@ -36,10 +37,7 @@ func (o operators) Level(table types.OID, event desc.Fires, fresh bool) *op.Leve
 	l := o.s.levels[key]
 	if l == nil || fresh {
 		l = &op.Level{}
-		if o.s.levels == nil {
-			o.s.levels = map[tableEvent]*op.Level{}
-		}
-		o.s.levels[key] = l
+		maputil.Put(&o.s.levels, key, l)
 	}
 	return l
 }

@@ -104,10 +104,8 @@ func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames [
 	// f(row) means a field if there is no such function.
 	if (err != nil || fn == nil) && len(parts) == 1 && len(args) == 1 && !n.AggStar && !n.AggDistinct && n.Over == nil && n.AggOrder == nil && n.AggFilter == nil {
 		if t := args[0].Type(); t.Kind == types.Composite {
-			for _, f := range t.Fields {
-				if f.Name == parts[0] {
-					return b.fieldOf(args[0], parts[0], n.Location)
-				}
+			if slices.ContainsFunc(t.Fields, func(f types.Field) bool { return f.Name == parts[0] }) {
+				return b.fieldOf(args[0], parts[0], n.Location)
 			}
 		}
 	}

@@ -4,15 +4,16 @@ import (
 	"slices"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // findFunction resolves a call among the functions of a name. It returns nil without an error if the name is a type's and the
@@ -319,11 +320,7 @@ func (b *Binder) gather(fn *function.Func, args []expr.Expr, want []*types.Type,
 }
 
 func typesOf(args []expr.Expr) []*types.Type {
-	list := make([]*types.Type, len(args))
-	for i, a := range args {
-		list[i] = a.Type()
-	}
-	return list
+	return sliceutil.Map(args, expr.Expr.Type)
 }
 
 // callText formats a call for an error message: name(types).

@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"cmp"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
@@ -57,10 +59,7 @@ func MayUse(s catalog.Snapshot, role types.OID, t *types.Type) bool {
 
 // MayCall checks that a role may execute a function.
 func MayCall(s catalog.Snapshot, role types.OID, fn *function.Func) error {
-	word := map[function.Kind]string{function.Aggregate: "aggregate", function.Procedure: "procedure"}[fn.Kind]
-	if word == "" {
-		word = "function"
-	}
+	word := cmp.Or(map[function.Kind]string{function.Aggregate: "aggregate", function.Procedure: "procedure"}[fn.Kind], "function")
 	grants := system.GrantsOn(s, desc.ID{Class: desc.ClassProc, OID: fn.OID})
 	if grants == nil {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -482,9 +483,7 @@ func (rs *overloadResolver) commonType(list []expr.Expr, what string, locations 
 			best = t
 		}
 	}
-	if best == nil {
-		best = types.Text
-	}
+	best = cmp.Or(best, types.Text)
 	for _, e := range list {
 		if e.Type() != best { // the result is a domain only if all inputs have that domain
 			return best.BaseType(), nil
@@ -617,11 +616,7 @@ func (co *coercer) supported(fn *function.Func) error {
 
 // FormatTypes formats a list of types for an error message.
 func (ns *namespace) FormatTypes(list []*types.Type) string {
-	parts := make([]string, len(list))
-	for i, t := range list {
-		parts[i] = ns.FormatType(t)
-	}
-	return strings.Join(parts, ", ")
+	return strings.Join(sliceutil.Map(list, ns.FormatType), ", ")
 }
 
 // Implicit reports whether there is an implicit cast between two types.

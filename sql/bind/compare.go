@@ -3,14 +3,16 @@ package bind
 import (
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/system"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // aExpr binds operators and the constructs that the grammar treats as such.
@@ -143,10 +145,7 @@ func (b *Binder) rowCompare(s *scope, op string, left, right []expr.Expr, locati
 	if len(calls) == 1 {
 		return calls[0], nil
 	}
-	list := make([]expr.Expr, len(calls))
-	for i, c := range calls {
-		list[i] = c
-	}
+	list := sliceutil.Map(calls, func(c *expr.Call) expr.Expr { return c })
 	// The derived comparisons use the same schema, if the operator names one.
 	bare := bareOperator(op)
 	schema := strings.TrimSuffix(op, bare)
@@ -525,10 +524,7 @@ func (b *Binder) subLink(s *scope, n *pg.SubLink) (expr.Expr, error) {
 			sub.T = array
 			return sub, nil
 		}
-		if b.titles == nil {
-			b.titles = map[*pg.SubLink]string{}
-		}
-		b.titles[n] = visible[0].Name
+		maputil.Put(&b.titles, n, visible[0].Name)
 		return sub, nil
 	case pg.SubLinkType_ANY_SUBLINK, pg.SubLinkType_ALL_SUBLINK:
 		sub.Kind = expr.Any
@@ -556,10 +552,7 @@ func (b *Binder) subLink(s *scope, n *pg.SubLink) (expr.Expr, error) {
 		if len(sub.Left) > len(visible) {
 			return nil, b.Errorf(n.Location, pgerr.SyntaxError, "subquery has too few columns")
 		}
-		var right []expr.Expr
-		for _, t := range visible {
-			right = append(right, targetColumn(t))
-		}
+		right := sliceutil.Map(visible, func(t logical.Target) expr.Expr { return targetColumn(t) })
 		if len(right) > 1 && fixed == nil {
 			test, err := b.rowCompare(s, sub.Op, sub.Left, right, n.Location)
 			if err != nil {
@@ -622,13 +615,7 @@ func VisibleTargets(q *logical.Query) []logical.Target {
 	if q.Change != nil {
 		list = q.Change.Returning
 	}
-	var out []logical.Target
-	for _, t := range list {
-		if !t.Junk {
-			out = append(out, t)
-		}
-	}
-	return out
+	return sliceutil.Filter(list, func(t logical.Target) bool { return !t.Junk })
 }
 
 // targetColumn returns an output column as the enclosing query sees it.

@@ -159,10 +159,8 @@ func (b *Binder) copyColumns(rel *desc.Relation, n *pg.CopyStmt) ([]int16, error
 			return nil, pgerr.Newf(pgerr.InvalidColumnReference, "column \"%s\" is a generated column", name).
 				WithDetail("Generated columns cannot be used in COPY.")
 		}
-		for _, have := range out {
-			if have == number {
-				return nil, pgerr.Newf(pgerr.DuplicateColumn, "column \"%s\" specified more than once", name)
-			}
+		if slices.ContainsFunc(out, func(have int16) bool { return have == number }) {
+			return nil, pgerr.Newf(pgerr.DuplicateColumn, "column \"%s\" specified more than once", name)
 		}
 		out = append(out, number)
 	}

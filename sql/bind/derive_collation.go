@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -127,10 +128,7 @@ func (cl *collator) isExplicitCollation(e expr.Expr) bool {
 		return !found && derives(e) && CollationOf(e) != 0
 	})
 	if seen > 16 {
-		if cl.collates == nil {
-			cl.collates = map[expr.Expr]bool{}
-		}
-		cl.collates[e] = found
+		maputil.Put(&cl.collates, e, found)
 	}
 	return found
 }

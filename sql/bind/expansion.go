@@ -52,8 +52,7 @@ func (b *Binder) expandedCall(s *scope, c *expr.Call) (*logical.Query, error) {
 
 // withoutPosition removes from an error the position in a text that the client has not seen.
 func withoutPosition(err error) error {
-	var e *pgerr.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*pgerr.Error](err); ok {
 		e.Position = 0
 	}
 	return err

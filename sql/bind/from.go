@@ -3,8 +3,11 @@ package bind
 import (
 	"slices"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/stack"
 	"datapunk/kv"
@@ -12,8 +15,6 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // fromClause binds the items of FROM and puts their names into scope.
@@ -213,10 +214,7 @@ func (b *Binder) numberedAliases(aliases []string) map[int16]storedName {
 		if !ok {
 			return nil
 		}
-		if byNumber == nil {
-			byNumber = map[int16]storedName{}
-		}
-		byNumber[number] = storedName{name, byQuery}
+		maputil.Put(&byNumber, number, storedName{name, byQuery})
 	}
 	return byNumber
 }

@@ -1,14 +1,15 @@
 package bind
 
 import (
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 func (b *Binder) rangeFunction(s *scope, n *pg.RangeFunction) (logical.FromItem, error) {
@@ -248,9 +249,5 @@ func (b *Binder) definedColumn(d *pg.ColumnDef) (logical.Col, error) {
 
 // outColumns lists the OUT and TABLE parameters of a function.
 func outColumns(fn *function.Func) []logical.Col {
-	var out []logical.Col
-	for _, r := range fn.Results() {
-		out = append(out, logical.Col{Name: r.Name, Type: r.Type, Mod: -1})
-	}
-	return out
+	return sliceutil.Map(fn.Results(), func(r types.Field) logical.Col { return logical.Col{Name: r.Name, Type: r.Type, Mod: -1} })
 }

@@ -4,14 +4,15 @@ import (
 	"math"
 	"slices"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // maxSets bounds the grouping sets of one query, as PostgreSQL does.
@@ -317,17 +318,10 @@ type groupCheck struct {
 }
 
 func (c *groupCheck) grouped(e expr.Expr) bool {
-	for _, g := range c.q.out.GroupBy {
-		if expr.Equal(g, e) {
-			return true
-		}
+	if slices.ContainsFunc(c.q.out.GroupBy, func(g expr.Expr) bool { return expr.Equal(g, e) }) {
+		return true
 	}
-	for _, g := range c.q.out.Dependent {
-		if expr.Equal(g, e) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.q.out.Dependent, func(g expr.Expr) bool { return expr.Equal(g, e) })
 }
 
 func (c *groupCheck) check(e expr.Expr) error {
@@ -440,9 +434,7 @@ func (c *groupCheck) dependent(col *expr.Column) bool {
 		found, constraint = true, key.OID
 	})
 	if found {
-		if !slices.Contains(c.q.out.Keys, constraint) {
-			c.q.out.Keys = append(c.q.out.Keys, constraint)
-		}
+		c.q.out.Keys = sliceutil.AppendUnique(c.q.out.Keys, constraint)
 		c.q.out.Dependent = append(c.q.out.Dependent, col)
 	}
 	return found

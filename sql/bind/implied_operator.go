@@ -7,6 +7,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog/token"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -32,10 +33,7 @@ func (b *Binder) storedCompared(s *scope, name string, n *pg.FuncCall) (expr.Exp
 	if op == nil {
 		return nil, true, pgerr.Internal("stored expression uses operator %d, which is gone", oid)
 	}
-	if b.compared == nil {
-		b.compared = map[expr.Expr]*function.Operator{}
-	}
-	b.compared[e] = op
+	maputil.Put(&b.compared, e, op)
 	return e, true, nil
 }
 

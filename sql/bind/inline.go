@@ -86,10 +86,8 @@ func (b *Binder) inlinedSet(s *scope, c *expr.Call, cols []logical.Col) *logical
 	if !b.inlinable(f) || !f.ReturnsSet || f.Strict || f.Volatility == function.Volatile || f.Return == types.VoidType {
 		return nil
 	}
-	for _, a := range c.Args {
-		if !steadyAs(a, function.Stable) || expr.HasSubquery(a) {
-			return nil
-		}
+	if slices.ContainsFunc(c.Args, func(a expr.Expr) bool { return !steadyAs(a, function.Stable) || expr.HasSubquery(a) }) {
+		return nil
 	}
 	r := RoutineFor(&function.Call{Func: f, Return: c.T, Columns: c.Columns})
 	r.Last = true

@@ -3,15 +3,16 @@ package bind
 import (
 	"slices"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // insertStmt binds INSERT.
@@ -298,10 +299,7 @@ func (b *Binder) insertSource(s *scope, n *pg.InsertStmt, rel *desc.Relation, co
 		return nil, nil, err
 	}
 	visible := VisibleTargets(q)
-	values := make([]*pg.Node, len(sel.TargetList))
-	for i, t := range sel.TargetList {
-		values[i] = t.GetResTarget().Val
-	}
+	values := sliceutil.Map(sel.TargetList, func(t *pg.Node) *pg.Node { return t.GetResTarget().Val })
 	if err := b.insertWidth(n.Cols, where, len(visible), values); err != nil {
 		return nil, nil, err
 	}

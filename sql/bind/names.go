@@ -3,19 +3,20 @@ package bind
 import (
 	"slices"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // FindSchema returns a schema's OID, 0 if there is none. pg_temp is the session's own.
@@ -40,12 +41,7 @@ func (ns *namespace) CheckSchemaUsage(schema types.OID) error {
 
 // noArgs finds a function without arguments in pg_catalog.
 func (b *Binder) noArgs(name string) *function.Func {
-	for _, fn := range b.Functions.Named(name) {
-		if len(fn.Args) == 0 {
-			return fn
-		}
-	}
-	return nil
+	return sliceutil.First(b.Functions.Named(name), func(fn *function.Func) bool { return len(fn.Args) == 0 })
 }
 
 // UseRelation records that the statement reads or writes a relation under a lock.

@@ -4,13 +4,14 @@ import (
 	"slices"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // OperatorName splits [schema.]op. In a stored expression the qualifier is a token that identifies the operator. Otherwise the
@@ -205,10 +206,7 @@ func (b *Binder) operate(q *query, name string, fixed *function.Operator, left, 
 	if left != nil {
 		args, declared = []expr.Expr{left, right}, []*types.Type{op.Left, op.Right}
 	}
-	actual := make([]*types.Type, len(args))
-	for i, a := range args {
-		actual[i] = a.Type()
-	}
+	actual := sliceutil.Map(args, expr.Expr.Type)
 	want, result, err := b.unify(declared, actual, op.Result)
 	if err != nil {
 		return nil, err

@@ -4,17 +4,18 @@ import (
 	"cmp"
 	"slices"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // StorePolicy binds the USING and WITH CHECK expressions of a policy to stored form, and recomputes its dependencies.
@@ -52,9 +53,7 @@ func (b *Binder) StorePolicy(rel *desc.Relation, p *desc.Policy, using, check *p
 		}
 		*x.text = text
 		for _, n := range needs {
-			if !slices.Contains(p.Depends, n) {
-				p.Depends = append(p.Depends, n)
-			}
+			p.Depends = sliceutil.AppendUnique(p.Depends, n)
 		}
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/maputil"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -40,10 +41,7 @@ func (n *needs) begin() {
 func (n *needs) end(cte *logical.CTE) {
 	last := len(n.open) - 1
 	w := &n.with[n.open[last]]
-	if n.places == nil {
-		n.places = map[*logical.CTE]int{}
-	}
-	n.places[cte] = n.open[last]
+	maputil.Put(&n.places, cte, n.open[last])
 	n.open = n.open[:last]
 	w.cte, w.to = cte, len(n.list)
 }
@@ -110,10 +108,7 @@ func (n *needs) hidden(table *logical.Need, since int) {
 	if since == len(n.list) {
 		return
 	}
-	if n.policies == nil {
-		n.policies = map[*logical.Need][]*logical.Need{}
-	}
-	n.policies[table] = n.list[since:len(n.list):len(n.list)]
+	maputil.Put(&n.policies, table, n.list[since:len(n.list):len(n.list)])
 }
 
 // unhidden undoes hidden for a table that is written rather than read, to which other policies apply.

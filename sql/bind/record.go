@@ -3,6 +3,7 @@ package bind
 import (
 	"strconv"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -25,10 +26,7 @@ func (b *Binder) recordColumns(e expr.Expr) []logical.Col {
 		return out
 	case *expr.Call:
 		out := outColumns(n.Func)
-		args := make([]*types.Type, len(n.Args))
-		for i, a := range n.Args {
-			args[i] = a.Type()
-		}
+		args := sliceutil.Map(n.Args, expr.Expr.Type)
 		for i := range out {
 			if out[i].Type.Polymorphic() {
 				if _, r, err := b.unify(n.Func.Args, args, out[i].Type); err == nil {

@@ -4,17 +4,18 @@ import (
 	"cmp"
 	"slices"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/vector"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // A statement that changes a relation with rules is rewritten to several (PostgreSQL manual, 41.4): the original, unless an
@@ -421,10 +422,7 @@ func (m *meeting) generate() {
 	if len(m.fresh) == 0 || len(m.query.Change.Generated) == 0 {
 		return
 	}
-	var row []expr.Expr
-	for _, c := range m.query.Change.NewRow {
-		row = append(row, m.fresh[c.Number])
-	}
+	row := sliceutil.Map(m.query.Change.NewRow, func(c logical.Col) expr.Expr { return m.fresh[c.Number] })
 	for _, g := range m.query.Change.Generated {
 		m.fresh[g.Column] = over(g.Expr, m.query.Change.NewRow, row)
 	}
@@ -508,8 +506,7 @@ func (m *meeting) join(q *logical.Query, rows bool, cond expr.Expr) error {
 		s = selected(q.Change.Source)
 		q.Change.Source = s
 	case logical.Values:
-		rows := *q
-		*q = *selected(&rows)
+		*q = *selected(new(*q))
 	case logical.Update, logical.Delete:
 		s.From, from = append(slices.Clone(s.From), from...), nil
 	}

@@ -1,6 +1,10 @@
 package bind
 
 import (
+	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
@@ -8,8 +12,6 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // Routine is a SQL function as specialized for one call. It is the context in which the statements of its body are bound.
@@ -246,10 +248,8 @@ func inBody(err error, f *function.Func) error {
 // and so unknown before a call.
 func (b *Binder) RoutineOf(f *function.Func) (r *Routine, ok bool) {
 	r = &Routine{Func: f, Args: f.Args, Return: f.Return, Columns: f.Results()}
-	for _, t := range append(f.Args[:len(f.Args):len(f.Args)], f.Return) {
-		if t.Polymorphic() {
-			return nil, false
-		}
+	if slices.ContainsFunc(append(f.Args[:len(f.Args):len(f.Args)], f.Return), (*types.Type).Polymorphic) {
+		return nil, false
 	}
 	r.complete()
 	return r, true

@@ -1,14 +1,17 @@
 package bind
 
 import (
+	"maps"
+	"slices"
 	"strconv"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // selectStmt binds SELECT, VALUES and set operations.
@@ -53,9 +56,7 @@ func (b *Binder) finish(q *query) {
 			l.need.Privilege = v.need.Privilege
 		}
 	}
-	for id := range q.outer {
-		q.out.Outer = append(q.out.Outer, id)
-	}
+	q.out.Outer = slices.AppendSeq(q.out.Outer, maps.Keys(q.outer))
 	for _, c := range q.out.CTEs {
 		q.out.Outer = append(q.out.Outer, b.outerOf(q, c.Query.Outer)...)
 	}
@@ -63,13 +64,7 @@ func (b *Binder) finish(q *query) {
 
 // outerOf keeps the columns that do not belong to q.
 func (ct *columnTable) outerOf(q *query, ids []expr.ColumnID) []expr.ColumnID {
-	var out []expr.ColumnID
-	for _, id := range ids {
-		if ct.home.of(id) != q && !q.outer[id] {
-			out = append(out, id)
-		}
-	}
-	return out
+	return sliceutil.Filter(ids, func(id expr.ColumnID) bool { return ct.home.of(id) != q && !q.outer[id] })
 }
 
 func (b *Binder) plainSelect(s *scope, n *pg.SelectStmt) error {

@@ -1,19 +1,19 @@
 package bind
 
 import (
-	"slices"
 	"strings"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/sql/routine"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // StoreParameterDefault binds a default to stored form.
@@ -79,9 +79,7 @@ func (b *Binder) StoreFunctionBody(f *desc.Function, node *pg.Node) error {
 		}
 		f.Body = append(f.Body, text)
 		for _, need := range needs {
-			if !slices.Contains(f.Depends, need) {
-				f.Depends = append(f.Depends, need)
-			}
+			f.Depends = sliceutil.AppendUnique(f.Depends, need)
 		}
 	}
 	return nil

@@ -5,12 +5,13 @@ import (
 	"strconv"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // mostTargets limits a select list. ORDER BY, GROUP BY and DISTINCT ON may add as many again, whereas PostgreSQL counts them
@@ -95,10 +96,7 @@ func (ct *columnTable) show(id expr.ColumnID, t logical.Target) {
 	if t.Table == 0 {
 		return
 	}
-	if ct.shown == nil {
-		ct.shown = map[expr.ColumnID]logical.Target{}
-	}
-	ct.shown[id] = t
+	maputil.Put(&ct.shown, id, t)
 }
 
 func (b *Binder) star(s *scope, c *pg.ColumnRef) ([]logical.Target, error) {

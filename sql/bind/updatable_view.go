@@ -4,15 +4,16 @@ import (
 	"slices"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // A view whose rows are those of one table is automatically updatable (PostgreSQL manual, CREATE VIEW, "Updatable Views"). The
@@ -219,9 +220,7 @@ func correlated(x *expr.Subquery, cols []logical.Col, values []expr.Expr) expr.E
 	row, outer := &logical.SubqueryRef{Query: &logical.Query{}, Alias: "outer", Lateral: true}, []expr.ColumnID{}
 	add := func(list ...expr.ColumnID) {
 		for _, id := range list {
-			if !slices.Contains(outer, id) {
-				outer = append(outer, id)
-			}
+			outer = sliceutil.AppendUnique(outer, id)
 		}
 	}
 	for _, id := range x.Outer {

@@ -63,10 +63,8 @@ func (b *Binder) setClause(s *scope, nodes []*pg.Node, rel *desc.Relation) ([]lo
 		r := node.GetResTarget()
 		number, c := b.columnOf(rel, r.Name)
 		if number == 0 {
-			for _, col := range systemColumns {
-				if col.Name == r.Name {
-					return nil, b.Errorf(r.Location, pgerr.FeatureNotSupported, "cannot assign to system column \"%s\"", r.Name)
-				}
+			if slices.ContainsFunc(systemColumns, func(col logical.Col) bool { return col.Name == r.Name }) {
+				return nil, b.Errorf(r.Location, pgerr.FeatureNotSupported, "cannot assign to system column \"%s\"", r.Name)
 			}
 			if v := b.through[rel]; v != nil {
 				if err := v.fixedColumn(r.Name, "update"); err != nil {

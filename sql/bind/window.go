@@ -163,8 +163,7 @@ func (b *Binder) windowSpec(s *scope, def *pg.WindowDef) (*logical.WindowSpec, e
 		if err != nil {
 			return nil, err
 		}
-		copied := q.out.Windows[place]
-		base = &copied
+		base = new(q.out.Windows[place])
 		if len(def.PartitionClause) > 0 {
 			return nil, b.Errorf(def.Location, pgerr.WindowingError, "cannot override PARTITION BY clause of window \"%s\"", def.Refname)
 		}

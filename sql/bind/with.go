@@ -4,13 +4,14 @@ import (
 	"cmp"
 	"slices"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/stack"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // maxCTEs bounds one WITH clause, whose queries are searched for each table name.
@@ -115,10 +116,7 @@ type definition struct {
 }
 
 func (b *Binder) noteDefinition(cte *logical.CTE, at scope, n *pg.CommonTableExpr) {
-	if b.definitions == nil {
-		b.definitions = map[*logical.CTE]*definition{}
-	}
-	b.definitions[cte] = &definition{n, at}
+	maputil.Put(&b.definitions, cte, &definition{n, at})
 }
 
 // maxCopiedLevels bounds the nested queries that are bound again for each reader of a cheap WITH query.

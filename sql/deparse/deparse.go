@@ -7,6 +7,7 @@
 package deparse
 
 import (
+	"slices"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -230,10 +231,8 @@ func (p *printer) fail(what string, args ...any) {
 
 // need records a dependency of a stored query, without duplicates.
 func (p *printer) need(on desc.ID) {
-	for _, n := range p.needs {
-		if n.On == on {
-			return
-		}
+	if slices.ContainsFunc(p.needs, func(n desc.Need) bool { return n.On == on }) {
+		return
 	}
 	p.needs = append(p.needs, desc.Need{On: on})
 }

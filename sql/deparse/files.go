@@ -3,6 +3,7 @@ package deparse
 import (
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -29,10 +30,7 @@ func (p *printer) fileRef(n *logical.FunctionRef, x *expr.FileRows, alias string
 	if n.Lateral {
 		p.write("LATERAL ")
 	}
-	names := make([]string, len(n.Cols))
-	for i, c := range n.Cols {
-		names[i] = c.Name
-	}
+	names := sliceutil.Map(n.Cols, func(c logical.Col) string { return c.Name })
 	if s := p.shapes[n]; s != nil {
 		names = s.names
 	}

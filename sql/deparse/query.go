@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -131,11 +132,7 @@ func (p *printer) trail(t *logical.SearchCycleColumns) {
 		return
 	}
 	quoted := func(list []string) string {
-		out := make([]string, len(list))
-		for i, n := range list {
-			out[i] = p.ident(n)
-		}
-		return strings.Join(out, ", ")
+		return strings.Join(sliceutil.Map(list, p.ident), ", ")
 	}
 	if s := t.Search; s != nil {
 		p.write(" SEARCH ", map[bool]string{false: "DEPTH", true: "BREADTH"}[s.Breadth], " FIRST BY ", quoted(s.By), " SET ", p.ident(s.Set))
@@ -176,10 +173,7 @@ func (p *printer) selectOnly(q *logical.Query, columns []string, named bool) {
 		p.write(" DISTINCT")
 		if len(q.On) > 0 && !q.OnAll {
 			p.write(" ON (")
-			on := make([]expr.Expr, len(q.On))
-			for i, e := range q.On {
-				on[i] = ofTarget(q, e)
-			}
+			on := sliceutil.Map(q.On, func(e expr.Expr) expr.Expr { return ofTarget(q, e) })
 			p.keys(on)
 			p.write(")")
 		}
@@ -420,10 +414,7 @@ func (p *printer) groupItem(q *logical.Query, g *logical.GroupItem, single bool)
 		if !single {
 			p.write("(")
 		}
-		list := make([]expr.Expr, len(g.Keys))
-		for i, k := range g.Keys {
-			list[i] = q.GroupBy[k]
-		}
+		list := sliceutil.Map(g.Keys, func(k int) expr.Expr { return q.GroupBy[k] })
 		p.keys(list)
 		if !single {
 			p.write(")")

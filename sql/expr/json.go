@@ -3,6 +3,7 @@ package expr
 import (
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 )
@@ -136,9 +137,7 @@ func (n *JSON) mapOperands(fn func(Expr) Expr) *JSON {
 
 func (n *JSONTable) mapOperands(fn func(Expr) Expr) *JSONTable {
 	c := &JSONTable{Typing: n.Typing, Input: n.Input.mapOperands(fn), Root: n.Root}
-	for _, column := range n.Columns {
-		c.Columns = append(c.Columns, column.mapOperands(fn))
-	}
+	c.Columns = sliceutil.Map(n.Columns, func(column *JSON) *JSON { return column.mapOperands(fn) })
 	if c.Input == n.Input && slices.Equal(c.Columns, n.Columns) {
 		return n
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"strings"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 )
@@ -100,10 +101,7 @@ func ScanSQL(env *function.Env, source SQLSource, r Request) (Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	var list []string
-	for _, k := range r.Columns {
-		list = append(list, Expand(remote.Columns[k].Fetch, "r."+remote.Columns[k].Name))
-	}
+	list := sliceutil.Map(r.Columns, func(k int) string { return Expand(remote.Columns[k].Fetch, "r."+remote.Columns[k].Name) })
 	sql := "SELECT " + cmp.Or(strings.Join(list, ", "), "NULL") + " FROM " + remote.Name + " r"
 	return source.Query(env, Query{Table: r.Table, User: r.User, SQL: sql, Fields: r.Table.Fields(r.Columns)})
 }

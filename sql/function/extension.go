@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"strings"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -35,9 +36,7 @@ func ExtensionFunctions(extension string) []ExtensionFunc {
 		if f[8] != `\N` {
 			args, a.Modes = f[8], strings.ReplaceAll(f[9], " ", "")
 		}
-		for _, oid := range strings.Fields(args) {
-			a.Args = append(a.Args, types.FactOID(oid))
-		}
+		a.Args = sliceutil.Map(strings.Fields(args), types.FactOID)
 		if f[10] != `\N` {
 			a.Names = strings.Split(f[10], " ")
 		}

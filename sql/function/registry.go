@@ -12,6 +12,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/internal/compat"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -366,20 +367,12 @@ func (r *Registry) Operators() []*Operator { return r.opList }
 
 // FindOperator returns the operator of pg_catalog of exactly these types, or nil.
 func (r *Registry) FindOperator(name string, left, right *types.Type) *Operator {
-	for _, op := range r.opsByName[name] {
-		if op.Left == left && op.Right == right {
-			return op
-		}
-	}
-	return nil
+	return sliceutil.First(r.opsByName[name], func(op *Operator) bool { return op.Left == left && op.Right == right })
 }
 
 // Signature is the name with the argument types: sum(int4).
 func (f *Func) Signature() string {
-	names := make([]string, len(f.Args))
-	for i, t := range f.Args {
-		names[i] = t.Name
-	}
+	names := sliceutil.Map(f.Args, func(t *types.Type) string { return t.Name })
 	return f.Name + "(" + strings.Join(names, ",") + ")"
 }
 

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
@@ -262,9 +263,7 @@ func (d printer) body(f *function.Func) (string, error) {
 func (d printer) statistics(o *desc.StatisticsObject, whole bool) (string, error) {
 	r := d.snapshot.Relation(o.Relation)
 	var columns, kinds []string
-	for _, c := range o.Columns {
-		columns = append(columns, d.ident(r.Columns[c-1].Name))
-	}
+	columns = sliceutil.Map(o.Columns, func(c int16) string { return d.ident(r.Columns[c-1].Name) })
 	d.pretty, d.flat = true, true // a single pair of parentheses
 	for i := range o.Exprs {
 		e, err := d.expression(r, o.Exprs[i].Expr)
@@ -517,10 +516,7 @@ func (d printer) options(list []string) string {
 }
 
 func (d printer) columnNames(t *desc.Relation, numbers []int16) string {
-	var list []string
-	for _, n := range numbers {
-		list = append(list, d.ident(t.Columns[n-1].Name))
-	}
+	list := sliceutil.Map(numbers, func(n int16) string { return d.ident(t.Columns[n-1].Name) })
 	return strings.Join(list, ", ")
 }
 

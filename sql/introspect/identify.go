@@ -108,10 +108,7 @@ func (n Inspector) Describe(class, object types.OID, sub int32) (*function.Objec
 		}
 	case desc.ClassProc:
 		if f := n.env.Functions(snapshot).Func(object); f != nil {
-			word := map[function.Kind]string{function.Aggregate: "aggregate", function.Procedure: "procedure"}[f.Kind]
-			if word == "" {
-				word = "function"
-			}
+			word := cmp.Or(map[function.Kind]string{function.Aggregate: "aggregate", function.Procedure: "procedure"}[f.Kind], "function")
 			args := make([]string, len(f.Args))
 			for i, t := range f.Args {
 				args[i] = n.qualifiedType(t)

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/bind"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/expr"
@@ -230,11 +231,7 @@ func (d printer) boundConds(parent, r *desc.Relation) ([]string, error) {
 }
 
 func notNull(keys []boundKey) []string {
-	var out []string
-	for _, k := range keys {
-		out = append(out, "("+k.text+" IS NOT NULL)")
-	}
-	return out
+	return sliceutil.Map(keys, func(k boundKey) string { return "(" + k.text + " IS NOT NULL)" })
 }
 
 func listConds(key boundKey, values []desc.Datum, value func(int, desc.Datum) string) []string {

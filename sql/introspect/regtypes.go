@@ -11,6 +11,7 @@ import (
 	"datapunk/internal/budget"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
@@ -552,10 +553,7 @@ func (n Inspector) operand(t *types.Type) string {
 
 // functionName returns a function's name with the types of its arguments, and qualified unless it is visible.
 func (n Inspector) functionName(snapshot catalog.Snapshot, f *function.Func) string {
-	args := make([]string, len(f.Args))
-	for i, t := range f.Args {
-		args[i] = n.TypeName(t)
-	}
+	args := sliceutil.Map(f.Args, n.TypeName)
 	text := n.ident(f.Name) + "(" + strings.Join(args, ",") + ")"
 	if (f.OID >= desc.FirstUser || f.Schema == catalog.BuiltinSchema) && !n.visible(snapshot, f) {
 		return n.ident(snapshot.Schema(f.Schema).Name) + "." + text

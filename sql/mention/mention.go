@@ -13,6 +13,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -52,11 +53,8 @@ type finder struct {
 	found   []Mention
 }
 
-func words(list []*pg.Node) (names []string) {
-	for _, n := range list {
-		names = append(names, n.GetString_().GetSval())
-	}
-	return names
+func words(list []*pg.Node) []string {
+	return sliceutil.Map(list, func(n *pg.Node) string { return n.GetString_().GetSval() })
 }
 
 func (f *finder) visit(root proto.Message, in *scope) {

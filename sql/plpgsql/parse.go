@@ -1,14 +1,15 @@
 package plpgsql
 
 import (
+	"cmp"
 	"strings"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // Catalog resolves the types that a text names.
@@ -88,10 +89,7 @@ func Parse(source string, sig *Signature, catalog Catalog) (*Function, error) {
 }
 
 func (p *parse) function() error {
-	name := p.Name
-	if name == "" {
-		name = "inline_code_block"
-	}
+	name := cmp.Or(p.Name, "inline_code_block")
 	p.push(name, blockLabel)
 	if err := p.parameters(); err != nil {
 		return err

@@ -1,6 +1,8 @@
 package prune
 
 import (
+	"slices"
+
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/system"
@@ -60,12 +62,7 @@ type look struct {
 
 // impossible reports whether the conditions contradict what is known about all rows of the table.
 func (l *look) impossible(conds []expr.Expr) bool {
-	for _, h := range l.around {
-		if len(h.values.And(l.all(conds, h.key))) == 0 {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(l.around, func(h held) bool { return len(h.values.And(l.all(conds, h.key))) == 0 })
 }
 
 // all are the values that a key has where conditions are true.

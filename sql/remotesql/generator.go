@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"datapunk/catalog"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
@@ -146,10 +147,7 @@ func is(not bool) string {
 }
 
 func (g *Generator) list(list []expr.Expr, s Scope, separator string) string {
-	texts := make([]string, len(list))
-	for i, e := range list {
-		texts[i] = g.Expr(e, s)
-	}
+	texts := sliceutil.Map(list, func(e expr.Expr) string { return g.Expr(e, s) })
 	return strings.Join(texts, separator)
 }
 
@@ -274,9 +272,7 @@ func (g *Generator) value(e expr.Expr) string {
 // Parameters returns those that a finished statement uses, and the statement with their indexes.
 func (g *Generator) Parameters(sql string) (_ string, used []expr.Expr) {
 	sql = Substitute(sql, func(n int) string {
-		if !slices.Contains(used, g.params[n]) {
-			used = append(used, g.params[n])
-		}
+		used = sliceutil.AppendUnique(used, g.params[n])
 		return "\x00" + strconv.Itoa(slices.Index(used, g.params[n])) + "\x00"
 	})
 	return sql, used

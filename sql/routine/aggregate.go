@@ -1,6 +1,8 @@
 package routine
 
 import (
+	"cmp"
+	"slices"
 	"strconv"
 
 	"datapunk/catalog/desc"
@@ -52,9 +54,7 @@ func facts(d *desc.Function) *function.AggFacts {
 		}
 	}
 	letter := func(b, usual byte) string {
-		if b == 0 {
-			b = usual
-		}
+		b = cmp.Or(b, usual)
 		return string(b)
 	}
 	number := func(n types.OID) string { return strconv.FormatUint(uint64(n), 10) }
@@ -282,10 +282,8 @@ func (s *states) Empty(group int32, direct []*vector.Vector) error {
 // add calls a transition function, or its inverse, for one row; done is false if it was passed over.
 func (s *states) add(group int, args []*vector.Vector, row int, step *caller) (done bool, err error) {
 	if step.Strict {
-		for _, a := range args {
-			if a.Null(row) {
-				return false, nil
-			}
+		if slices.ContainsFunc(args, func(a *vector.Vector) bool { return a.Null(row) }) {
+			return false, nil
 		}
 		switch s.state[group] {
 		case unset:
@@ -375,10 +373,8 @@ func (m *movingStates) Add(_ []int32, args []*vector.Vector, sel []int32) error 
 // Remove calls the inverse transition function. A null result means that the row cannot be removed.
 func (m *movingStates) Remove(_ int32, args []*vector.Vector, row int32) error {
 	if m.inverse.Strict {
-		for _, a := range args {
-			if a.Null(int(row)) {
-				return nil
-			}
+		if slices.ContainsFunc(args, func(a *vector.Vector) bool { return a.Null(int(row)) }) {
+			return nil
 		}
 	}
 	if m.rows--; m.rows == 0 {

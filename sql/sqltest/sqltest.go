@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/stat"
 	"datapunk/catalog/store"
 	"datapunk/catalog/system"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/kvtest"
 	"datapunk/sql/bind"
@@ -145,11 +146,7 @@ func (w *World) Exprs(t testing.TB, table string, list ...string) []expr.Expr {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var out []expr.Expr
-	for _, target := range q.Targets {
-		out = append(out, target.Expr)
-	}
-	return out
+	return sliceutil.Map(q.Targets, func(target logical.Target) expr.Expr { return target.Expr })
 }
 
 // names prints everything without its schema.

@@ -3,6 +3,8 @@
 package stmt
 
 import (
+	"slices"
+
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/sql/parser"
@@ -73,10 +75,8 @@ func InnerQuery(n *pg.Node) *pg.Node {
 // IndexCommand returns the command number for pg_stat_progress_create_index.
 func IndexCommand(node *pg.Node) int {
 	if n := node.GetReindexStmt(); n != nil {
-		for _, p := range n.Params {
-			if p.GetDefElem().Defname == "concurrently" {
-				return 4
-			}
+		if slices.ContainsFunc(n.Params, func(p *pg.Node) bool { return p.GetDefElem().Defname == "concurrently" }) {
+			return 4
 		}
 		return 3
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/server/nodetest"
 )
 
@@ -77,10 +78,7 @@ func (s Suite) Run(t *testing.T) {
 func (s Suite) RunRandom(t *testing.T, seed uint64) {
 	nodetest.Need(t, "psql", "pg_dump", "pg_restore")
 	random := rand.New(rand.NewPCG(seed, 0))
-	var fixtures []Fixture
-	for _, i := range random.Perm(len(s.Fixtures))[:min(len(s.Fixtures), 6)] {
-		fixtures = append(fixtures, s.Fixtures[i])
-	}
+	fixtures := sliceutil.Map(random.Perm(len(s.Fixtures))[:min(len(s.Fixtures), 6)], func(i int) Fixture { return s.Fixtures[i] })
 	var w *world
 	for left, order := 5, random.Perm(len(events)); left > 0 && !t.Failed(); order = order[1:] {
 		e := events[order[0]]

@@ -205,10 +205,8 @@ func (s *Set) next(b []byte) (n int, err error) {
 }
 
 func ascii(b []byte) bool {
-	for _, c := range b {
-		if c >= 0x80 || c == 0 {
-			return false
-		}
+	if slices.ContainsFunc(b, func(c byte) bool { return c >= 0x80 || c == 0 }) {
+		return false
 	}
 	return true
 }

@@ -9,6 +9,7 @@
 package collate
 
 import (
+	"cmp"
 	_ "embed"
 	"slices"
 	"strconv"
@@ -112,10 +113,8 @@ func (c *Collation) prepare() {
 
 // caseLevel reports whether a locale has the option kc, which needs no value.
 func caseLevel(tag language.Tag) bool {
-	for _, e := range tag.Extensions() {
-		if slices.Contains(e.Tokens(), "kc") {
-			return tag.TypeForKey("kc") != "false"
-		}
+	if slices.ContainsFunc(tag.Extensions(), func(e language.Extension) bool { return slices.Contains(e.Tokens(), "kc") }) {
+		return tag.TypeForKey("kc") != "false"
 	}
 	return false
 }
@@ -222,9 +221,7 @@ var older = strings.NewReplacer("colstrength=", "ks-", "colnumeric=", "kn-", "co
 func icu(locale string) language.Tag {
 	name, old, ok := strings.Cut(locale, "@")
 	if ok {
-		if name == "" {
-			name = "und"
-		}
+		name = cmp.Or(name, "und")
 		name += "-u-" + older.Replace(strings.ToLower(old))
 	}
 	return language.Make(name)

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"datapunk/internal/compat"
+	"datapunk/internal/sliceutil"
 	icuorder "datapunk/types/collate/icu"
 	"datapunk/types/collate/libc"
 )
@@ -199,11 +200,7 @@ func (s Set) All() (all []*Collation) {
 	if s == 0 {
 		return list
 	}
-	for _, c := range list {
-		if c.Provider != 'i' {
-			all = append(all, c)
-		}
-	}
+	all = sliceutil.Filter(list, func(c *Collation) bool { return c.Provider != 'i' })
 	for _, c := range standard() {
 		if c != nil {
 			all = append(all, c)

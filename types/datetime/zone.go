@@ -1,6 +1,7 @@
 package datetime
 
 import (
+	"cmp"
 	_ "embed" // lists of zones
 	"encoding/binary"
 	"fmt"
@@ -267,9 +268,7 @@ func posixZone(upper string) *Zone {
 			return nil
 		}
 	}
-	if s == "" {
-		s = ",M3.2.0,M11.1.0"
-	}
+	s = cmp.Or(s, ",M3.2.0,M11.1.0")
 	if s[0] != ',' {
 		return nil
 	}

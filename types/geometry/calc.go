@@ -2,6 +2,7 @@ package geometry
 
 import (
 	"math"
+	"slices"
 
 	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
@@ -95,10 +96,8 @@ func eq(a, b float64) bool { return a == b || math.Abs(a-b) <= epsilon }
 func lt(a, b float64) bool { return a+epsilon < b }
 func le(a, b float64) bool { return a <= b+epsilon }
 func isNaN(list ...float64) bool {
-	for _, f := range list {
-		if f != f {
-			return true
-		}
+	if slices.ContainsFunc(list, func(f float64) bool { return f != f }) {
+		return true
 	}
 	return false
 }

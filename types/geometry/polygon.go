@@ -1,6 +1,9 @@
 package geometry
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // Bounds is the smallest box around points.
 func Bounds(points []Point) Box {
@@ -150,10 +153,8 @@ func (c *Calc) PolygonContains(p, q Polygon) bool {
 	if !Bounds(p).Contains(Bounds(q)) {
 		return false
 	}
-	for _, s := range segments(q, true) {
-		if !c.edgeInside(s, p, 0) {
-			return false
-		}
+	if slices.ContainsFunc(segments(q, true), func(s Lseg) bool { return !c.edgeInside(s, p, 0) }) {
+		return false
 	}
 	return true
 }

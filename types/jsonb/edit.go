@@ -2,6 +2,7 @@ package jsonb
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -28,10 +29,8 @@ func asElems(b []byte) [][]byte {
 // equal to it, are left out.
 func DeleteKeys(b []byte, keys []string) ([]byte, error) {
 	drop := func(s string) bool {
-		for _, k := range keys {
-			if k == s {
-				return true
-			}
+		if slices.ContainsFunc(keys, func(k string) bool { return k == s }) {
+			return true
 		}
 		return false
 	}

@@ -10,6 +10,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"datapunk/internal/sliceutil"
 )
 
 // SQL is a statement or a part of one. The zero value is empty.
@@ -69,10 +71,7 @@ func Options(options []string) SQL {
 
 // Join concatenates parts with a separator.
 func Join(parts []SQL, separator constant) SQL {
-	texts := make([]string, len(parts))
-	for i, p := range parts {
-		texts[i] = p.text
-	}
+	texts := sliceutil.Map(parts, func(p SQL) string { return p.text })
 	return SQL{strings.Join(texts, string(separator))}
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"datapunk/internal/ctype"
+	"datapunk/internal/sliceutil"
 	"datapunk/types/vector"
 )
 
@@ -67,9 +68,7 @@ func OptionOf(function string) Option {
 // Having demands all of some terms of a class, or any.
 func Having(any bool, terms ...string) Query {
 	q := Query{Any: any}
-	for _, t := range terms {
-		q.Of = append(q.Of, Query{Term: text('x', t)})
-	}
+	q.Of = sliceutil.Map(terms, func(t string) Query { return Query{Term: text('x', t)} })
 	return q
 }
 

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/types/array"
 	"datapunk/types/jsonpath"
 	"datapunk/types/textsearch"
@@ -246,8 +247,6 @@ func (k *Kind) arrays(strategy int, v *vector.Vector, i int) Query {
 
 func having(any bool, terms [][]byte) Query {
 	q := Query{Any: any}
-	for _, t := range terms {
-		q.Of = append(q.Of, Query{Term: t})
-	}
+	q.Of = sliceutil.Map(terms, func(t []byte) Query { return Query{Term: t} })
 	return q
 }

@@ -1,6 +1,7 @@
 package xml
 
 import (
+	"cmp"
 	"strings"
 
 	"golang.org/x/text/encoding/ianaindex"
@@ -111,9 +112,7 @@ func AppendDeclaration(dst []byte, d Declaration) []byte {
 	if (d.Version == "" || d.Version == "1.0") && d.Encoding == "" && d.Standalone == Unsaid {
 		return dst
 	}
-	if d.Version == "" {
-		d.Version = "1.0"
-	}
+	d.Version = cmp.Or(d.Version, "1.0")
 	dst = append(append(append(dst, `<?xml version="`...), d.Version...), '"')
 	if d.Encoding != "" {
 		dst = append(append(append(dst, ` encoding="`...), d.Encoding...), '"')

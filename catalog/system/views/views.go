@@ -11,6 +11,8 @@ package views
 import (
 	"embed"
 	"io/fs"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -23,11 +25,7 @@ func Query(schema, view string) string { return load()[schema+"."+view] }
 
 // Names returns the defined views, as schema.view.
 func Names() []string {
-	var list []string
-	for name := range load() {
-		list = append(list, name)
-	}
-	return list
+	return slices.Collect(maps.Keys(load()))
 }
 
 const create = "CREATE VIEW "

@@ -10,6 +10,7 @@ import (
 	"datapunk/feature/analytics/age/raise"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
@@ -86,10 +87,7 @@ func percentile(pick func(sorted []float64, fraction float64) float64) func(agty
 		if g.count == 0 {
 			return nil
 		}
-		sorted := make([]float64, len(values))
-		for i, v := range values {
-			sorted[i] = floatOf("percentile", v)
-		}
+		sorted := sliceutil.Map(values, func(v any) float64 { return floatOf("percentile", v) })
 		slices.Sort(sorted)
 		return pick(sorted, g.fraction)
 	}

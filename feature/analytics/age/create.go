@@ -11,6 +11,7 @@ import (
 	"datapunk/feature/analytics/age/cypher"
 	"datapunk/feature/analytics/age/raise"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // element is a vertex or edge of CREATE or MERGE.
@@ -87,10 +88,7 @@ func (x *execution) bind(r row, slot int, v any) {
 }
 
 func (x *execution) create(c *cypher.Clause) {
-	var patterns []creation
-	for _, p := range c.Patterns {
-		patterns = append(patterns, x.planCreation(p, c.Kind))
-	}
+	patterns := sliceutil.Map(c.Patterns, func(p *cypher.Pattern) creation { return x.planCreation(p, c.Kind) })
 	for i := range x.rows {
 		x.rows[i] = x.widen(x.rows[i])
 		for _, p := range patterns {

@@ -2,6 +2,7 @@ package analytic
 
 import (
 	"encoding/binary"
+	"slices"
 	"strings"
 
 	"github.com/cespare/xxhash/v2"
@@ -10,6 +11,7 @@ import (
 	"datapunk/feature/analytics/analytic/sketch"
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -83,10 +85,7 @@ func structure(t *types.Type) string {
 	case t.Subtype != nil:
 		return "<" + structure(t.Subtype) + ">"
 	case t.Fields != nil:
-		var fields []string
-		for _, f := range t.Fields {
-			fields = append(fields, structure(f.Type))
-		}
+		fields := sliceutil.Map(t.Fields, func(f types.Field) string { return structure(f.Type) })
 		return "(" + strings.Join(fields, ",") + ")"
 	}
 	return t.Name
@@ -95,10 +94,8 @@ func structure(t *types.Type) string {
 // containsEnum finds the types whose keys may differ after a dump and restore.
 func containsEnum(t *types.Type) bool {
 	t = t.Root()
-	for _, f := range t.Fields {
-		if containsEnum(f.Type) {
-			return true
-		}
+	if slices.ContainsFunc(t.Fields, func(f types.Field) bool { return containsEnum(f.Type) }) {
+		return true
 	}
 	return t.Kind == types.Enum || t.IsArray() && containsEnum(t.Elem) || t.Subtype != nil && containsEnum(t.Subtype)
 }

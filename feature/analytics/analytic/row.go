@@ -1,6 +1,7 @@
 package analytic
 
 import (
+	"slices"
 	"strings"
 
 	"datapunk/feature/analytics/analytic/sketch"
@@ -21,12 +22,7 @@ type row struct {
 
 // has reports whether the arguments at some positions exist and are not null.
 func (r row) has(positions ...int) bool {
-	for _, k := range positions {
-		if k >= len(r.args) || r.args[k].Null(r.i) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(positions, func(k int) bool { return k >= len(r.args) || r.args[k].Null(r.i) })
 }
 
 // zone returns the session's time zone.

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -61,9 +62,7 @@ func (g *graph) visit(id desc.ID) bool {
 
 // needs returns what an object depends on, and for a function also what its body names.
 func (g *graph) needs(o desc.Object) (list []desc.ID) {
-	for _, need := range o.Needs() {
-		list = append(list, need.On)
-	}
+	list = sliceutil.Map(o.Needs(), func(need desc.Need) desc.ID { return need.On })
 	if id := o.ID(); id.Class == desc.ClassProc {
 		named, _ := derived.Reached(g.Snapshot, []types.OID{id.OID})
 		maps.DeleteFunc(named, func(id desc.ID, _ bool) bool { return id.Class != desc.ClassRelation }) // it has followed the others

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/oauth2"
 
 	"datapunk/feature/app/api"
+	"datapunk/internal/sliceutil"
 )
 
 const oauthLifetime = 10 * time.Minute
@@ -66,9 +67,7 @@ func (c *call) beginOAuth(linkTo string) (string, error) {
 		return state, nil
 	})
 	for scope := range strings.FieldsSeq(strings.ReplaceAll(p.Scopes+" "+c.query.Get("scopes"), ",", " ")) {
-		if !slices.Contains(client.Scopes, scope) {
-			client.Scopes = append(client.Scopes, scope)
-		}
+		client.Scopes = sliceutil.AppendUnique(client.Scopes, scope)
 	}
 	options := []oauth2.AuthCodeOption{oauth2.SetAuthURLParam("nonce", c.config.keys.mac("nonce", state))}
 	if p.usesPKCE() {

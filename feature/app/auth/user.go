@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
 )
 
 const (
@@ -183,9 +184,7 @@ func (t *tx) addIdentity(u *user, provider, id string, data object) {
 func (t *tx) listProviders(u *user) {
 	var names []string
 	for _, i := range t.reload(u).Identities {
-		if !slices.Contains(names, i.Provider) {
-			names = append(names, i.Provider)
-		}
+		names = sliceutil.AppendUnique(names, i.Provider)
 	}
 	if len(names) > 0 {
 		t.setMetadata(u, nil, object{"provider": names[0], "providers": names})

@@ -12,6 +12,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -34,10 +35,7 @@ func init() {
 // onStrings makes the kernel of a function whose arguments and result are text, json or bytea.
 func onStrings(fn func(args []string) (string, error)) function.Impl {
 	return function.Row(func(_ *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-		values := make([]string, len(args))
-		for k, arg := range args {
-			values[k] = arg.String(i)
-		}
+		values := sliceutil.Map(args, func(arg *vector.Vector) string { return arg.String(i) })
 		result, err := fn(values)
 		out.SetString(i, result)
 		return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -100,10 +101,7 @@ func roundRobin(r *groupReader) (ids []int64, err error) {
 
 func headsOnly(r *groupReader) (ids []int64, err error) {
 	heads, err := r.lockHeads(r.limit)
-	for _, h := range heads {
-		ids = append(ids, h.id)
-	}
-	return ids, err
+	return sliceutil.Map(heads, func(h head) int64 { return h.id }), err
 }
 
 // lockHeads locks the next n heads that are visible and free, oldest first.

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/budget"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -135,9 +136,7 @@ func (c call) run(template string) (rows, error) {
 
 func (st *statement) prepare(s ext.Session, sql string) (err error) {
 	q := ext.Query{SQL: sql, Batches: st.collect}
-	for _, arg := range st.args {
-		q.Args = append(q.Args, arg)
-	}
+	q.Args = sliceutil.Map(st.args, func(arg *vector.Vector) any { return arg })
 	st.run, err = s.Prepare(q)
 	return err
 }

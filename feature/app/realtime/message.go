@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"errors"
 	"unicode/utf8"
+
+	"datapunk/internal/sliceutil"
 )
 
 // message is one of the Phoenix protocol. Version 1.0.0 sends it as an object, and 2.0.0 as an array.
@@ -89,10 +91,7 @@ func fromLatin1(text []byte) string {
 	if utf8.Valid(text) {
 		return string(text)
 	}
-	runes := make([]rune, len(text))
-	for i, c := range text {
-		runes[i] = rune(c)
-	}
+	runes := sliceutil.Map(text, func(c byte) rune { return rune(c) })
 	return string(runes)
 }
 

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 )
 
@@ -107,10 +108,7 @@ func (v *view) reread(s ext.Session, versions []*version) error {
 	if list := quoteNames(v.primary); v.primary != nil {
 		return v.query(s, "(SELECT "+ordinal+", "+list+" FROM versions) versions JOIN "+table+" USING ("+list+")")
 	}
-	var all []string
-	for _, i := range v.readable {
-		all = append(all, v.columns[i].Name)
-	}
+	all := sliceutil.Map(v.readable, func(i int) string { return v.columns[i].Name })
 	row := "ROW(" + quoteNames(all) + ")::pg_catalog.text"
 	return v.query(s, "versions WHERE "+row+" IN (SELECT "+row+" FROM "+table+")")
 }
@@ -131,9 +129,5 @@ func (v *view) readableKey() (names []string) {
 }
 
 func quoteNames(names []string) string {
-	quoted := make([]string, len(names))
-	for i, name := range names {
-		quoted[i] = ext.QuoteName(name)
-	}
-	return strings.Join(quoted, ", ")
+	return strings.Join(sliceutil.Map(names, ext.QuoteName), ", ")
 }

@@ -10,6 +10,7 @@ import (
 	"datapunk/feature/connect/load"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // A copy, a compacted topic and MongoDB give the latest versions of rows, so one may take a unique value before the other gives it up.
@@ -26,9 +27,7 @@ type postponed struct {
 
 // take removes and returns the records.
 func (p *postponed) take() (records []record.Record) {
-	for _, key := range slices.Sorted(maps.Keys(p.records)) {
-		records = append(records, p.records[key])
-	}
+	records = sliceutil.Map(slices.Sorted(maps.Keys(p.records)), func(key string) record.Record { return p.records[key] })
 	slices.SortStableFunc(records, func(a, b record.Record) int { return cmp.Compare(a.Line, b.Line) })
 	p.records, p.bytes = nil, 0
 	return records

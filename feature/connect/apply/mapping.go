@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -10,6 +11,7 @@ import (
 	"datapunk/feature/connect/load"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/parser"
 	"datapunk/types/safesql"
 )
@@ -45,11 +47,8 @@ type mapping struct {
 
 var wholeBatch = safesql.Text("(TABLE batch)")
 
-func columnNames(r *desc.Relation, numbers []int16) (names []string) {
-	for _, n := range numbers {
-		names = append(names, r.Columns[n-1].Name)
-	}
-	return names
+func columnNames(r *desc.Relation, numbers []int16) []string {
+	return sliceutil.Map(numbers, func(n int16) string { return r.Columns[n-1].Name })
 }
 
 // subset reports whether a list of names is not empty, and another has them all.
@@ -63,10 +62,7 @@ func sameSet(a, b []string) bool { return len(a) == len(b) && subset(a, b) }
 func (t *table) uniqueKeys() (keys [][]string) {
 	for _, oid := range t.Loader.Target.Indexes {
 		index := t.catalog.Relation(oid).Index
-		var numbers []int16
-		for _, k := range index.Keys {
-			numbers = append(numbers, k.Column)
-		}
+		numbers := sliceutil.Map(index.Keys, func(k desc.IndexKey) int16 { return k.Column })
 		if index.Unique && index.Predicate == "" && !index.HasDerivedKey() && !index.Invalid && !slices.Contains(numbers, 0) {
 			keys = append(keys, columnNames(t.Loader.Target, numbers))
 		}
@@ -110,9 +106,7 @@ func (t *table) findMapping() (m *mapping, err error) {
 // deriveLocator takes from a transform the expressions of key columns that depend only on the source's key. A deletion may have nothing
 // but that key, so the transform's conditions and joins cannot be evaluated for it.
 func (m *mapping) deriveLocator(transform string, declared []string) bool {
-	if transform == "" {
-		transform = "SELECT * FROM batch"
-	}
+	transform = cmp.Or(transform, "SELECT * FROM batch")
 	list, err := parser.Parse(transform)
 	if err != nil || len(list) != 1 {
 		return false

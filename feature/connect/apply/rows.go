@@ -7,6 +7,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/ext"
 	"datapunk/ingest/format"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
@@ -21,11 +22,8 @@ type rows struct {
 	scan    func() function.Rows
 }
 
-func (r rows) names() (names []string) {
-	for _, c := range r.columns {
-		names = append(names, c.Name)
-	}
-	return names
+func (r rows) names() []string {
+	return sliceutil.Map(r.columns, func(c types.Field) string { return c.Name })
 }
 
 // limited returns the relation with a LIMIT that tells the planner its size, roughly enough for plans to be reused.
@@ -58,11 +56,8 @@ func (s *spool) close() {
 
 func (s *spool) rows() rows { return rowsOf(s.columns, s.stored) }
 
-func typesOf(columns []types.Field) (list []*types.Type) {
-	for _, c := range columns {
-		list = append(list, c.Type)
-	}
-	return list
+func typesOf(columns []types.Field) []*types.Type {
+	return sliceutil.Map(columns, func(c types.Field) *types.Type { return c.Type })
 }
 
 func rowsOf(columns []types.Field, stored *spill.Rows) rows {

@@ -6,6 +6,7 @@ import (
 	"datapunk/feature/connect/load"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types/safesql"
 	"datapunk/types/vector"
 )
@@ -19,9 +20,7 @@ type changes struct {
 
 func changesOf(b *load.Batch, selected []int32, input *ext.Input) changes {
 	c := changes{rows: rows{input.Columns, len(selected), input.Scan}, batch: b}
-	for _, row := range selected {
-		c.records = append(c.records, b.Records[row])
-	}
+	c.records = sliceutil.Map(selected, func(row int32) *record.Record { return b.Records[row] })
 	return c
 }
 

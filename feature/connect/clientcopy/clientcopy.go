@@ -15,6 +15,7 @@ import (
 
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // optionFlag is a flag that sets the option of the same name, with underscores.
@@ -68,16 +69,10 @@ type session struct {
 
 // query returns rows as text, with "" for null.
 func (s session) query(sql string, args ...string) (rows [][]string, err error) {
-	values := make([][]byte, len(args))
-	for i, arg := range args {
-		values[i] = []byte(arg)
-	}
+	values := sliceutil.Map(args, func(arg string) []byte { return []byte(arg) })
 	result := s.conn.ExecParams(s.ctx, sql, values, nil, nil, nil)
 	for result.NextRow() {
-		var row []string
-		for _, value := range result.Values() {
-			row = append(row, string(value))
-		}
+		row := sliceutil.Map(result.Values(), func(value []byte) string { return string(value) })
 		rows = append(rows, row)
 	}
 	_, err = result.Close()

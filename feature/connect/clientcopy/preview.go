@@ -3,17 +3,15 @@ package clientcopy
 import (
 	"datapunk/ingest/files"
 	"datapunk/ingest/format/tolerate"
+	"datapunk/internal/sliceutil"
 )
 
 // Column is one that an import loads.
 type Column struct{ Name, Type string }
 
 // Columns returns what Inspect has found.
-func (x *Import) Columns() (list []Column) {
-	for _, c := range x.columns {
-		list = append(list, Column{c.name, c.sqlType})
-	}
-	return list
+func (x *Import) Columns() []Column {
+	return sliceutil.Map(x.columns, func(c *column) Column { return Column{c.name, c.sqlType} })
 }
 
 // Sample returns the first rows as Load would send them, with nil for null. It is called after Inspect, instead of Load.

@@ -12,6 +12,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/csv"
 	"datapunk/ingest/format/spelling"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
 	"datapunk/types/vector"
@@ -115,9 +116,7 @@ func (x *Import) enterFile(origin func(int) format.Origin) {
 	}
 	source := spelling.Source{Name: name, Workbook: x.format == "xlsx", Semicolons: x.format == "csv" && x.semicolons(name),
 		Line: func(line int64) int64 { return line }}
-	for _, c := range x.columns {
-		source.Columns = append(source.Columns, spelling.Column{Name: c.name, Class: c.class})
-	}
+	source.Columns = sliceutil.Map(x.columns, func(c *column) spelling.Column { return spelling.Column{Name: c.name, Class: c.class} })
 	x.file = &surveyed{File: spelling.New(source, spelling.Rules{Currencies: &x.currencies}, x.options, nil)}
 	x.surveys[name], x.file.survey = x.file, x.file.NewSurvey()
 }

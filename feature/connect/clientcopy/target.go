@@ -15,6 +15,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
 	"datapunk/types/safesql"
@@ -135,10 +136,7 @@ func (x *Import) newColumns() error {
 
 // matchColumns goes by name, if necessary without case and punctuation. Files without a header go by position.
 func (x *Import) matchColumns(attributes [][]string) error {
-	var names []string
-	for _, a := range attributes {
-		names = append(names, a[0])
-	}
+	names := sliceutil.Map(attributes, func(a []string) string { return a[0] })
 	found := format.Names(x.source.Columns())
 	places, last := format.Match(names, found), max(files.StoredColumns(x.source)-1, 0)
 	positional := found[0] == "column0" && found[last] == "column"+strconv.Itoa(last) && len(found) <= len(names)

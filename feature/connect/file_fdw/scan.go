@@ -10,6 +10,7 @@ import (
 	"datapunk/ext"
 	ingest "datapunk/ingest/files"
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -62,9 +63,7 @@ func (wrapper) Scan(env *function.Env, r fdw.Request) (fdw.Rows, error) {
 		return nil, err
 	}
 	s := &scan{env: env, rejects: target.Rejects, fields: make([]*vector.Vector, len(names))}
-	for _, i := range r.Columns {
-		s.fieldOf = append(s.fieldOf, slices.Index(names, r.Table.Columns[i].Name))
-	}
+	s.fieldOf = sliceutil.Map(r.Columns, func(i int) int { return slices.Index(names, r.Table.Columns[i].Name) })
 	if err := s.open(r, sourceOf(r.Table)); err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
 )
 
 // The routes of the REST catalog. The warehouse is a database and becomes the prefix; a namespace is a schema. All answers come from
@@ -104,10 +105,7 @@ func loadNamespace(schema string, _ []string) any {
 }
 
 func listTables(schema string, tables []string) any {
-	var list []record
-	for _, name := range tables {
-		list = append(list, record{"namespace": []string{schema}, "name": name})
-	}
+	list := sliceutil.Map(tables, func(name string) record { return record{"namespace": []string{schema}, "name": name} })
 	return record{"identifiers": list}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"datapunk/ingest/record"
+	"datapunk/internal/sliceutil"
 	"datapunk/types/jsonb"
 )
 
@@ -68,12 +69,7 @@ func parseValue(text string) (record.Field, error) {
 
 // get returns a member, or null.
 func (o object) get(name string) record.Field {
-	for _, f := range o {
-		if f.Name == name {
-			return f
-		}
-	}
-	return record.Field{}
+	return sliceutil.First(o, func(f record.Field) bool { return f.Name == name })
 }
 
 func appendValue(dst []byte, f record.Field) []byte {

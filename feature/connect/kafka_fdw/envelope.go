@@ -14,6 +14,7 @@ import (
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/fdw"
 	"datapunk/types"
 )
@@ -214,10 +215,7 @@ func (v *envelope) decodeKey(e *event, key datum) (err error) {
 	if err != nil {
 		return fmt.Errorf("invalid key: %w", err)
 	}
-	var names []string
-	for _, f := range e.key {
-		names = append(names, f.Name)
-	}
+	names := sliceutil.Map(e.key, func(f record.Field) string { return f.Name })
 	if slices.Sort(names); names == nil {
 		e.key = nil
 	}

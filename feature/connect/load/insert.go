@@ -7,6 +7,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/safesql"
@@ -81,11 +82,8 @@ func (l *Loader) defaultOf(column string) (safesql.SQL, error) {
 	return safesql.Unchecked(rows[0].Text(0)), nil
 }
 
-func fieldNames(fields []types.Field) (names []string) {
-	for _, f := range fields {
-		names = append(names, f.Name)
-	}
-	return names
+func fieldNames(fields []types.Field) []string {
+	return sliceutil.Map(fields, func(f types.Field) string { return f.Name })
 }
 
 func onConflict(key, names []string) safesql.SQL {

@@ -10,6 +10,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/safesql"
@@ -33,9 +34,7 @@ func (w *window) Next(out []*vector.Vector, limit int) (int, error) {
 
 func (l *Loader) input(columns []format.Column) *ext.Input {
 	in := &ext.Input{Name: "batch", Scan: func() function.Rows { return new(l.window) }}
-	for _, c := range columns {
-		in.Columns = append(in.Columns, types.Field{Name: c.Name, Type: c.Type, Mod: c.Mod})
-	}
+	in.Columns = sliceutil.Map(columns, func(c format.Column) types.Field { return types.Field{Name: c.Name, Type: c.Type, Mod: c.Mod} })
 	return in
 }
 

@@ -9,6 +9,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -43,10 +44,7 @@ func translate(env *function.Env, t *fdw.Table, c fdw.Condition) (filter bson.M,
 		return nil, "MongoDB compares this type or value differently"
 	}
 	path := strings.Join(column.path, ".")
-	var alternatives []bson.M
-	for _, value := range values {
-		alternatives = append(alternatives, bson.M{path: bson.M{operators[c.Op]: value}})
-	}
+	alternatives := sliceutil.Map(values, func(value any) bson.M { return bson.M{path: bson.M{operators[c.Op]: value}} })
 	if slices.Contains([]*types.Type{types.Float8, types.NumericType}, column.Type) && c.Op[0] == '>' {
 		alternatives = append(alternatives, bson.M{path: math.NaN()}) // the greatest number in SQL
 	}

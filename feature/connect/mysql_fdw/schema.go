@@ -6,6 +6,7 @@ import (
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/binlog"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 )
@@ -32,9 +33,7 @@ func (c *converter) cascadesFrom(tables []*converter) (keys []connector.ForeignK
 			continue
 		}
 		key := connector.ForeignKey{Cascade: c.table.Cascades[i], Parent: parent}
-		for _, column := range reference.Columns {
-			key.ParentColumns = append(key.ParentColumns, tables[parent].fieldName(column))
-		}
+		key.ParentColumns = sliceutil.Map(reference.Columns, func(column string) string { return tables[parent].fieldName(column) })
 		keys = append(keys, key)
 	}
 	return keys

@@ -12,6 +12,7 @@ import (
 
 	"datapunk/feature/connect/load"
 	"datapunk/ingest/format"
+	"datapunk/internal/sliceutil"
 )
 
 // maxSamples is the number of lines by which an edited file is recognized.
@@ -147,9 +148,7 @@ func markLines(f *format.File, p load.Position) (marks []uint64) {
 			if slices.Contains(tail[:min(len(tail), bottomLines)], lines[i-1]) {
 				sum |= atBottom
 			}
-			if !slices.Contains(marks, sum) {
-				marks = append(marks, sum)
-			}
+			marks = sliceutil.AppendUnique(marks, sum)
 		}
 	}
 	return marks

@@ -10,6 +10,7 @@ import (
 	"datapunk/feature/connect/load"
 	"datapunk/feature/internal/connector"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/safesql"
 )
@@ -32,10 +33,7 @@ func (x *streamSource) restarting(err error) error {
 }
 
 func (x *streamSource) copyAgain(recopy *connector.Recopy) *restart {
-	var sources []types.OID
-	for _, table := range recopy.Tables {
-		sources = append(sources, x.members[table].source)
-	}
+	sources := sliceutil.Map(recopy.Tables, func(table int) types.OID { return x.members[table].source })
 	return &restart{func(s ext.Session) error {
 		members, err := x.pipeline.members(s) // without what the transaction has changed
 		if members = slices.DeleteFunc(members, func(m *member) bool { return !slices.Contains(sources, m.source) || copies(m) }); err != nil || len(members) == 0 {

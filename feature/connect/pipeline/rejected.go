@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/safesql"
@@ -48,10 +49,7 @@ func (c *probeCache) get(key probeKey, now time.Time) (probe, bool) {
 func (c *probeCache) put(key probeKey, p probe) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.byKey == nil {
-		c.byKey = map[probeKey]probe{}
-	}
-	c.byKey[key] = p
+	maputil.Put(&c.byKey, key, p)
 }
 
 // rejectedRows lists the pipelines that have rows in their error tables.

@@ -8,6 +8,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/internal/remote"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/fdw"
 	"datapunk/types"
 	"datapunk/types/safesql"
@@ -33,10 +34,7 @@ func createForSchema(s ext.Session, args ext.Row) (any, error) {
 	if err != nil || rows == nil {
 		return nil, cmp.Or[error](err, invalid("schema \"%s\" has no foreign tables", args.Text(1)).WithHint("Use IMPORT FOREIGN SCHEMA first."))
 	}
-	var members []*member
-	for _, r := range rows {
-		members = append(members, p.member(types.OID(r.Int(0)), 0, "", ""))
-	}
+	members := sliceutil.Map(rows, func(r ext.Row) *member { return p.member(types.OID(r.Int(0)), 0, "", "") })
 	if members, err = withoutViews(s, members); err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"datapunk/feature/internal/remote"
 	"datapunk/feature/internal/remote/pgclient"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -191,8 +192,5 @@ func (c *connection) row(ctx context.Context, width int, sql string) (values []s
 	if err != nil || len(result.Rows) != 1 || len(result.Rows[0]) < width {
 		return nil, cmp.Or[error](err, errProtocol())
 	}
-	for _, value := range result.Rows[0] {
-		values = append(values, string(value))
-	}
-	return values, nil
+	return sliceutil.Map(result.Rows[0], func(value []byte) string { return string(value) }), nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"datapunk/feature/internal/connector"
 	"datapunk/internal/retry"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/server/replication/logicalrep"
 	"datapunk/sql/fdw"
@@ -63,11 +64,8 @@ func (s *shape) numbered(number int) *remoteColumn {
 	return nil
 }
 
-func (s *shape) keyNumbers() (numbers []int) {
-	for _, name := range s.Key {
-		numbers = append(numbers, cmp.Or(s.column(name), &remoteColumn{}).Number)
-	}
-	return numbers
+func (s *shape) keyNumbers() []int {
+	return sliceutil.Map(s.Key, func(name string) int { return cmp.Or(s.column(name), &remoteColumn{}).Number })
 }
 
 // logged returns the columns that the log has.

@@ -14,6 +14,7 @@ import (
 	"datapunk/feature/internal/remote"
 	"datapunk/feature/internal/remote/pgclient"
 	"datapunk/internal/budget"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -143,10 +144,7 @@ func (m *modification) statement(rows int) string {
 		return param()
 	}
 	list := func(item func(fdw.Column) string) string {
-		items := make([]string, len(m.Columns))
-		for i, k := range m.Columns {
-			items[i] = item(m.Table.Columns[k])
-		}
+		items := sliceutil.Map(m.Columns, func(k int) string { return item(m.Table.Columns[k]) })
 		return strings.Join(items, ", ")
 	}
 	sql := tableName(m.Table)

@@ -10,6 +10,7 @@ import (
 
 	"datapunk/feature/internal/remote"
 	"datapunk/feature/internal/remote/pgclient"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -19,9 +20,7 @@ import (
 
 func (wrapper) Describe(env *function.Env, t *fdw.Table, user types.OID) (*fdw.RemoteTable, error) {
 	r := &fdw.RemoteTable{Dialect: fdw.PostgreSQL, Name: tableName(t), Extensions: format.SplitNames(t.ServerOptions.Or("extensions", ""))}
-	for _, c := range t.Columns {
-		r.Columns = append(r.Columns, fdw.RemoteColumn{Name: quote(remote.ColumnName(c))})
-	}
+	r.Columns = sliceutil.Map(t.Columns, func(c fdw.Column) fdw.RemoteColumn { return fdw.RemoteColumn{Name: quote(remote.ColumnName(c))} })
 	if !remote.Bool(remote.Inherited(t), "use_remote_estimate", false) {
 		return r, nil
 	}

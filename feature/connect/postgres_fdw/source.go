@@ -13,6 +13,7 @@ import (
 	"datapunk/feature/internal/remote"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types/safesql"
@@ -126,15 +127,11 @@ func (wrapper) DescribeTables(env *function.Env, r fdw.ChangeRequest) (tables []
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, t := range known {
-		tables = append(tables, t.table)
-	}
+	tables = sliceutil.Map(known, func(t *followed) *record.Table { return t.table })
 	result, err := c.query(env.Context, safesql.Format(`SELECT relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 		WHERE nspname = %s AND relkind IN ('r', 'p') AND NOT relispartition AND c.oid NOT IN (%s) ORDER BY 1`,
 		safesql.Literal(tables[0].Schema), oidList(known)).String())
-	for _, row := range result.Rows {
-		others = append(others, string(slices.Concat(row...)))
-	}
+	others = sliceutil.Map(result.Rows, func(row [][]byte) string { return string(slices.Concat(row...)) })
 	return tables, others, err
 }
 

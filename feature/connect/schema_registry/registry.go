@@ -10,6 +10,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 )
 
@@ -92,8 +93,6 @@ func checkSQL(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 		return nil, err
 	}
 	found, err := st.check(e, "")
-	for _, p := range found {
-		rows = append(rows, ext.Row{p.version, p.direction, p.field, p.rule, p.message})
-	}
+	rows = sliceutil.Map(found, func(p problem) ext.Row { return ext.Row{p.version, p.direction, p.field, p.rule, p.message} })
 	return rows, sqlError(err)
 }

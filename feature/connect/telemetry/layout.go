@@ -10,6 +10,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/connect/telemetry/wire"
+	"datapunk/internal/sliceutil"
 )
 
 // maxName is the length of an identifier. Longer names are refused, since truncation could unite two of them.
@@ -66,10 +67,7 @@ func (r *request) prepareTable(table string, points []*wire.Point) (*layout, err
 		if l, err = r.matchColumns(table, points, nil); err != nil || len(l.added) == 0 {
 			return err
 		}
-		var columns []string
-		for _, name := range l.added {
-			columns = append(columns, ext.QuoteName(name)+" "+l.types[name])
-		}
+		columns := sliceutil.Map(l.added, func(name string) string { return ext.QuoteName(name) + " " + l.types[name] })
 		if l.exists {
 			return r.exec("ALTER TABLE " + ext.QuoteName(table) + " ADD " + strings.Join(columns, ", ADD "))
 		}

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/sqlscan"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
@@ -85,10 +86,7 @@ func distinctColumns(definitions []string) []string {
 
 // CreateTable returns a statement for fdw.Importer.
 func CreateTable(server *fdw.Server, name string, columns []string, options fdw.Options) string {
-	var list []string
-	for _, o := range options {
-		list = append(list, ext.QuoteName(o.Name)+" "+ext.QuoteLiteral(o.Value))
-	}
+	list := sliceutil.Map(options, func(o fdw.Option) string { return ext.QuoteName(o.Name) + " " + ext.QuoteLiteral(o.Value) })
 	return "CREATE FOREIGN TABLE " + ext.QuoteName(name) + " (\n  " + strings.Join(distinctColumns(columns), ",\n  ") + "\n) SERVER " +
 		ext.QuoteName(server.Name) + " OPTIONS (" + strings.Join(list, ", ") + ")"
 }

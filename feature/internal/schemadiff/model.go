@@ -14,6 +14,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/introspect"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -240,11 +241,7 @@ func (m *model) filtered(keep func(*object) bool) *model {
 }
 
 func needed(needs []desc.Need) []desc.ID {
-	ids := make([]desc.ID, len(needs))
-	for i, n := range needs {
-		ids[i] = n.On
-	}
-	return ids
+	return sliceutil.Map(needs, func(n desc.Need) desc.ID { return n.On })
 }
 
 // mentioned lists what a stored expression over a relation depends on.
@@ -260,9 +257,6 @@ func columnID(relation types.OID, number int16) desc.ID {
 	return desc.ID{Class: desc.ClassRelation, OID: relation, Sub: number}
 }
 
-func columnIDs(relation types.OID, numbers []int16) (ids []desc.ID) {
-	for _, n := range numbers {
-		ids = append(ids, columnID(relation, n))
-	}
-	return ids
+func columnIDs(relation types.OID, numbers []int16) []desc.ID {
+	return sliceutil.Map(numbers, func(n int16) desc.ID { return columnID(relation, n) })
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -164,10 +165,7 @@ func (o *object) attributesFrom(old *object) (sql []string) {
 }
 
 func (o *object) fingerprint() string {
-	var lines []string
-	for _, a := range o.attributes {
-		lines = append(lines, a.set+a.value)
-	}
+	lines := sliceutil.Map(o.attributes, func(a attribute) string { return a.set + a.value })
 	if o.acl != nil {
 		lines = append(lines, o.acl.from(o.acl.usual(), nil)...)
 	}

@@ -16,6 +16,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -130,10 +131,7 @@ func Find(s ext.Session, of catalog.Snapshot, names []string) (id desc.ID, label
 
 // Join returns steps as a script.
 func Join(steps []Step) string {
-	lines := make([]string, len(steps))
-	for i, step := range steps {
-		lines[i] = step.SQL + ";"
-	}
+	lines := sliceutil.Map(steps, func(step Step) string { return step.SQL + ";" })
 	return strings.Join(lines, "\n")
 }
 
@@ -143,11 +141,6 @@ func (m *model) script(label string) string {
 	if label != "" {
 		p.from = m.filtered(func(o *object) bool { return o.label != label })
 	}
-	var steps []Step
-	for _, step := range p.plan().steps() {
-		if step.Object != "" {
-			steps = append(steps, step)
-		}
-	}
+	steps := sliceutil.Filter(p.plan().steps(), func(step Step) bool { return step.Object != "" })
 	return Join(steps)
 }

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // installExtension takes a version, description, script, required extensions and schema.
@@ -24,9 +25,7 @@ func installExtension(e *stored, args ext.Row) error {
 		}
 		c.Requires = append(c.Requires, row.Text(0))
 	}
-	if !slices.Contains(c.Requires, "pg_tle") {
-		c.Requires = append(c.Requires, "pg_tle")
-	}
+	c.Requires = sliceutil.AppendUnique(c.Requires, "pg_tle")
 	if err := e.addScript(args[:1], args.Text(2)); err != nil {
 		return err
 	}

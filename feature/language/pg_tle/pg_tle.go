@@ -10,6 +10,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
@@ -54,13 +55,8 @@ func changeIfExists(required int, act action) function.Impl {
 	})
 }
 
-func installableVersions(c *ext.Control) (list []string) {
-	for _, version := range c.Versions() {
-		if c.Installable(version) {
-			list = append(list, version)
-		}
-	}
-	return list
+func installableVersions(c *ext.Control) []string {
+	return sliceutil.Filter(c.Versions(), c.Installable)
 }
 
 func available(versions func(*ext.Control) []string) function.Impl {
@@ -70,10 +66,7 @@ func available(versions func(*ext.Control) []string) function.Impl {
 			return nil, err
 		}
 		for _, c := range ext.StoredPath(snapshot).All() {
-			var requires []string
-			for _, name := range c.Requires {
-				requires = append(requires, strconv.Quote(name))
-			}
+			requires := sliceutil.Map(c.Requires, strconv.Quote)
 			for _, version := range versions(c) {
 				rows = append(rows, ext.Row{c.Name, version, c.Superuser, c.Trusted, c.Relocatable, ext.NullIf(c.Schema, ""),
 					"{" + strings.Join(requires, ",") + "}", c.Comment})

@@ -15,6 +15,7 @@ import (
 	"datapunk/ext/language/value"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -39,10 +40,7 @@ func hasClass(x goja.Value, class string) bool {
 }
 
 func newArray[T any](vm *goja.Runtime, items []T) goja.Value {
-	list := make([]any, len(items))
-	for i, item := range items {
-		list[i] = item
-	}
+	list := sliceutil.Map(items, func(item T) any { return item })
 	return vm.NewArray(list...)
 }
 

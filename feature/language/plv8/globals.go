@@ -8,6 +8,7 @@ import (
 	"github.com/dop251/goja"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types/format"
 )
 
@@ -81,10 +82,7 @@ func (r *realm) elog(call goja.FunctionCall) goja.Value {
 	if level < 0 || level >= int64(len(levels)) || levels[level] == "" {
 		r.check(pgerr.New(pgerr.InvalidParameterValue, "invalid error level"))
 	}
-	var parts []string
-	for _, x := range call.Arguments[1:] {
-		parts = append(parts, messageText(x))
-	}
+	parts := sliceutil.Map(call.Arguments[1:], messageText)
 	message := strings.Join(parts, " ")
 	if levels[level] == "ERROR" {
 		r.check(pgerr.New(pgerr.InternalError, message))

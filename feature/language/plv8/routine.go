@@ -53,8 +53,7 @@ func compile(env *function.Env, f *function.Func) (*goja.Program, error) {
 
 func compileText(f *function.Func, text string) (*goja.Program, error) {
 	tree, err := parse(strconv.Itoa(int(f.OID)), text)
-	var list jsparser.ErrorList
-	if errors.As(err, &list) && len(list) > 0 {
+	if list, ok := errors.AsType[jsparser.ErrorList](err); ok && len(list) > 0 {
 		return nil, located(pgerr.New(pgerr.SyntaxError, "SyntaxError: "+list[0].Message), f, list[0].File.Position(list[0].Offset).Line)
 	} else if err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"datapunk/ext/language/value"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -166,10 +167,7 @@ type resultSet struct {
 
 func (s *resultSet) add(b *vector.Batch) error {
 	if s.rows == nil {
-		var list []*types.Type
-		for _, c := range s.columns {
-			list = append(list, c.Type)
-		}
+		list := sliceutil.Map(s.columns, func(c types.Field) *types.Type { return c.Type })
 		s.rows = vector.NewBatch(list, 0)
 	}
 	s.rows.AppendRows(b.Cols[:len(s.columns)], b.Selection(nil))

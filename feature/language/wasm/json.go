@@ -8,6 +8,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/language/value"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -54,10 +55,7 @@ func (decoder) Fields(x json.RawMessage, fields []types.Field) (values []json.Ra
 	if json.Unmarshal(x, &object) != nil {
 		return nil, pgerr.New(pgerr.DatatypeMismatch, "a row must be a JSON object")
 	}
-	for _, f := range fields {
-		values = append(values, object[f.Name])
-	}
-	return values, nil
+	return sliceutil.Map(fields, func(f types.Field) json.RawMessage { return object[f.Name] }), nil
 }
 
 func (decoder) Text(x json.RawMessage, t *types.Type) (text string, err error) {

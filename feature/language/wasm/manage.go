@@ -8,6 +8,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/format"
@@ -100,10 +101,7 @@ func installOptions(s ext.Session, args ext.Row) (p plugin, err error) {
 
 func elements(s ext.Session, textArray any) (list []string, err error) {
 	rows, err := s.System("SELECT unnest($1::text[])", textArray)
-	for _, row := range rows {
-		list = append(list, row.Text(0))
-	}
-	return list, err
+	return sliceutil.Map(rows, func(row ext.Row) string { return row.Text(0) }), err
 }
 
 func drop(s ext.Session, args ext.Row) (any, error) {

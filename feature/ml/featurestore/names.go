@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // selection is what a request wants of one view.
@@ -94,10 +95,7 @@ func elements(s ext.Session, array string) ([]string, error) {
 }
 
 func texts(rows []ext.Row, err error) (list []string, _ error) {
-	for _, row := range rows {
-		list = append(list, row.Text(0))
-	}
-	return list, err
+	return sliceutil.Map(rows, func(row ext.Row) string { return row.Text(0) }), err
 }
 
 func columnNames(columns []desc.Column) (names []string) {
@@ -118,11 +116,8 @@ func checkColumns(r *desc.Relation, names []string) error {
 	return nil
 }
 
-func quoteAll(prefix string, names []string) (quoted []string) {
-	for _, name := range names {
-		quoted = append(quoted, prefix+ext.QuoteName(name))
-	}
-	return quoted
+func quoteAll(prefix string, names []string) []string {
+	return sliceutil.Map(names, func(name string) string { return prefix + ext.QuoteName(name) })
 }
 
 func nameList(names []string) string { return strings.Join(quoteAll("", names), ", ") }

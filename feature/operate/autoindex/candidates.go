@@ -52,10 +52,7 @@ func (p proposal) computed() string {
 }
 
 func (p proposal) ddl(c catalog.Snapshot) string {
-	var keys []string
-	for _, k := range p.keys {
-		keys = append(keys, k.sql+k.options)
-	}
+	keys := sliceutil.Map(p.keys, func(k key) string { return k.sql + k.options })
 	ddl := "CREATE INDEX ON " + ext.QualifiedName(c, p.keys[0].of.table) + " USING " + p.method + " (" + strings.Join(keys, ", ") + ")"
 	if p.predicate != "" {
 		ddl += " WHERE " + p.predicate
@@ -87,10 +84,7 @@ func (u *usage) partial(full []proposal) (list []proposal) {
 		sets = append(sets, u.filters[i:i+1])
 	}
 	for _, set := range sets {
-		var conditions []string
-		for _, f := range set {
-			conditions = append(conditions, f.sql)
-		}
+		conditions := sliceutil.Map(set, func(f filter) string { return f.sql })
 		if slices.Sort(conditions); conditions == nil {
 			continue
 		}
@@ -374,11 +368,8 @@ func (x *extractor) comparison(operand expr.Expr, operator string, other expr.Ex
 	}
 }
 
-func ascending(list []expr.Expr) (order []expr.Order) {
-	for _, e := range list {
-		order = append(order, expr.Order{Expr: e})
-	}
-	return order
+func ascending(list []expr.Expr) []expr.Order {
+	return sliceutil.Map(list, func(e expr.Expr) expr.Order { return expr.Order{Expr: e} })
 }
 
 func (x *extractor) orders(q *logical.Query) {

@@ -13,6 +13,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/ext/engine/whatif"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -243,9 +244,7 @@ func (a *analysis) addWrite(q *query, part *logical.Query, root plan.Node) {
 	}
 	table := a.catalog.Relation(part.Change.Table.Relation.OID)
 	w := write{command: part.Command, rows: q.calls * max(root.Inputs()[0].Estimate().Rows, 1)}
-	for _, n := range part.Change.Columns {
-		w.columns = append(w.columns, table.ColumnName(n))
-	}
+	w.columns = sliceutil.Map(part.Change.Columns, table.ColumnName)
 	top := table.Root(a.catalog).OID
 	a.writes[top] = append(a.writes[top], w)
 	for _, oid := range table.References {

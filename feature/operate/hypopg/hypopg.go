@@ -14,6 +14,7 @@ import (
 	"datapunk/ext/engine"
 	"datapunk/ext/engine/whatif"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
@@ -116,10 +117,7 @@ func (x *index) leaves(c catalog.Snapshot) []*desc.Relation {
 
 // find returns the index that the first argument names, or nil.
 func (s *state) find(args ext.Row) *index {
-	if i := slices.IndexFunc(s.indexes, func(x *index) bool { return int64(x.OID) == args.Int(0) }); i >= 0 {
-		return s.indexes[i]
-	}
-	return nil
+	return sliceutil.First(s.indexes, func(x *index) bool { return int64(x.OID) == args.Int(0) })
 }
 
 func (s *state) create(c catalog.Snapshot, args ext.Row) (rows []ext.Row, _ error) {
@@ -218,8 +216,5 @@ func (s *state) unhideAll(catalog.Snapshot, ext.Row) (any, error) {
 }
 
 func (s *state) listHidden(catalog.Snapshot, ext.Row) (rows []ext.Row, _ error) {
-	for _, oid := range s.hidden {
-		rows = append(rows, ext.Row{oid})
-	}
-	return rows, nil
+	return sliceutil.Map(s.hidden, func(oid types.OID) ext.Row { return ext.Row{oid} }), nil
 }

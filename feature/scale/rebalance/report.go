@@ -13,6 +13,7 @@ import (
 	"datapunk/cluster/rpc"
 	"datapunk/executor/distribution"
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
 	"datapunk/types"
@@ -127,10 +128,7 @@ func planRows(s ext.Session, _ ext.Row) (rows []ext.Row, err error) {
 			}
 			return nil
 		}
-		var buckets []string
-		for _, shard := range step.Shards {
-			buckets = append(buckets, fmt.Sprintf("%d-%d", shard.First, shard.Last))
-		}
+		buckets := sliceutil.Map(step.Shards, func(shard placement.Shard) string { return fmt.Sprintf("%d-%d", shard.First, shard.Last) })
 		rows = append(rows, ext.Row{i + 1, step.Action, step.Group, end(step.From), end(step.To), ext.NullIf(databaseName(s, step.Database), ""),
 			ext.NullIf(step.Colocation, 0), ext.NullIf(strings.Join(buckets, ", "), ""), step.Bytes, step.Reason})
 	}

@@ -12,6 +12,7 @@ import (
 	"datapunk/ext/object"
 	"datapunk/feature/internal/schemadiff"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/parser"
 	"datapunk/types"
 )
@@ -160,10 +161,7 @@ func (m *merge) writeRows() error {
 }
 
 func (m *merge) write(writers []*tableWriter) error {
-	var tables []*desc.Relation
-	for _, w := range writers {
-		tables = append(tables, w.target)
-	}
+	tables := sliceutil.Map(writers, func(w *tableWriter) *desc.Relation { return w.target })
 	originals := m.withoutSideEffects(m.r.x.Writer.Snapshot(), tables)
 	for original, passive := range originals {
 		if err := m.r.x.Replace(original.ID(), passive); err != nil {

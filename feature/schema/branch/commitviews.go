@@ -7,6 +7,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -45,10 +46,7 @@ func (r *repository) visibleCommits() []*commit {
 }
 
 func commitRows(r *repository, _ func(string) bool) (rows []ext.Row, err error) {
-	for _, c := range r.visibleCommits() {
-		rows = append(rows, append(ext.Row{c.Hash}, authorship(c)...))
-	}
-	return rows, nil
+	return sliceutil.Map(r.visibleCommits(), func(c *commit) ext.Row { return append(ext.Row{c.Hash}, authorship(c)...) }), nil
 }
 
 func ancestorRows(r *repository, _ func(string) bool) (rows []ext.Row, err error) {

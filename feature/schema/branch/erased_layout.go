@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/feature/internal/origin"
+	"datapunk/internal/maputil"
 	"datapunk/types"
 )
 
@@ -132,10 +133,7 @@ func (r *repository) parseLayout(text string) (*layout, error) {
 	if l = new(layout); json.Unmarshal([]byte(text), l) != nil || l.Origin != origin {
 		l = nil
 	}
-	if r.layouts == nil {
-		r.layouts = map[string]*layout{}
-	}
-	r.layouts[text] = l
+	maputil.Put(&r.layouts, text, l)
 	return l, nil
 }
 

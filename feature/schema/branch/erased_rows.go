@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -28,18 +29,12 @@ func (r *repository) newFinder(st state) *finder {
 	return &finder{r: r, st: st, named: map[string]*desc.Relation{}, tables: map[types.OID]*tableState{}, byUnique: map[string]map[string]row{}}
 }
 
-func namesOf(rel *desc.Relation, numbers []int16) (names []string) {
-	for _, number := range numbers {
-		names = append(names, rel.ColumnName(number))
-	}
-	return names
+func namesOf(rel *desc.Relation, numbers []int16) []string {
+	return sliceutil.Map(numbers, rel.ColumnName)
 }
 
-func positionsOf(rel *desc.Relation, names []string) (positions []int) {
-	for _, name := range names {
-		positions = append(positions, int(rel.Number(name))-1)
-	}
-	return positions
+func positionsOf(rel *desc.Relation, names []string) []int {
+	return sliceutil.Map(names, func(name string) int { return int(rel.Number(name)) - 1 })
 }
 
 func primaryColumns(rel *desc.Relation) []string { return namesOf(rel, primaryNumbers(rel)) }
@@ -254,9 +249,7 @@ func (e *erasedRows) leads(g *subjectGroup, rel *desc.Relation, r row, seen map[
 	direct := slices.ContainsFunc(keys, func(k desc.ForeignKey) bool { return target(k) == g.table.OID })
 	for _, k := range keys {
 		var key row
-		for _, number := range k.Columns {
-			key = append(key, r[number-1])
-		}
+		key = sliceutil.Map(k.Columns, func(number int16) cell { return r[number-1] })
 		step := fmt.Sprint(k.Target, k.Keys, key)
 		if seen[step] || direct && target(k) != g.table.OID {
 			continue

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -137,9 +138,7 @@ func (g graph) prune(limit int) (removed []*commit) {
 				replacements, lostFirst = c.Parents, lostFirst || i == 0 && (c.Orphan || len(c.Parents) == 0)
 			}
 			for _, parent := range replacements {
-				if !slices.Contains(kept, parent) {
-					kept = append(kept, parent)
-				}
+				kept = sliceutil.AppendUnique(kept, parent)
 			}
 		}
 		return kept, lostFirst

@@ -11,6 +11,7 @@ import (
 	"datapunk/ext/object"
 	"datapunk/feature/internal/schemadiff"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // merge is a three-way merge of theirs into ours. It is all or nothing: with unresolved conflicts nothing is applied.
@@ -358,11 +359,7 @@ func (m *merge) named(name string) (root *desc.Relation, tables []*tableMerge, e
 	for _, p := range pairPartitions(state{}, m.ours, relationPair{to: root}) {
 		family[p.to] = true
 	}
-	for _, t := range m.tables {
-		if family[t.ours.relation()] {
-			tables = append(tables, t)
-		}
-	}
+	tables = sliceutil.Filter(m.tables, func(t *tableMerge) bool { return family[t.ours.relation()] })
 	return root, tables, nil
 }
 

@@ -19,6 +19,7 @@ import (
 	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/types"
 )
@@ -293,12 +294,7 @@ func (r *repository) nameOf(d *desc.Database) string {
 
 // databaseOf returns the database of a branch, or nil.
 func (r *repository) databaseOf(name string) *desc.Database {
-	for _, d := range r.databases {
-		if r.nameOf(d) == name {
-			return d
-		}
-	}
-	return nil
+	return sliceutil.First(r.databases, func(d *desc.Database) bool { return r.nameOf(d) == name })
 }
 
 // forgetDropped removes a dropped database from its repository.

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/feature/internal/schemadiff"
+	"datapunk/internal/sliceutil"
 )
 
 // definitions are the objects of a state by name.
@@ -69,9 +70,7 @@ func (m *merge) planSchema() error {
 }
 
 func (m *merge) addConflict(object string) {
-	if !slices.Contains(m.schemaConflicts, object) {
-		m.schemaConflicts = append(m.schemaConflicts, object)
-	}
+	m.schemaConflicts = sliceutil.AppendUnique(m.schemaConflicts, object)
 }
 
 func (m *merge) addConflictBecause(object, reason string) {

@@ -14,6 +14,7 @@ import (
 	"datapunk/catalog/visible"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/safesql"
@@ -283,10 +284,7 @@ func contractRows(s ext.Session, _ func(string) bool) (rows []ext.Row, err error
 		if err != nil {
 			return nil, err
 		}
-		var names []string
-		for _, p := range c.Relations {
-			names = append(names, p.qualified())
-		}
+		names := sliceutil.Map(c.Relations, func(p relationPromise) string { return p.qualified() })
 		rows = append(rows, append(ext.Row{c.name, ext.NullIf(string(d.Version), ""), cmp.Or(d.owner(), found[0].Text(2)),
 			textutil.Array(c.Consumers), textutil.Array(names)}, found[0]...))
 	}

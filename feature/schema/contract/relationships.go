@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
 )
 
 // relationship is a foreign key that is tested in the data. As in SQL, a row with a null in it refers to nothing.
@@ -49,15 +50,12 @@ func (c *compiler) columns(list references) (table subject, columns []string, fo
 	return table, nil, false
 }
 
-func (c *compiler) relationshipChecks(s subject, e *element) (checks []check) {
+func (c *compiler) relationshipChecks(s subject, e *element) []check {
 	var list []relationship
 	if text := e.fields.get("relationships"); text != nil && json.Unmarshal(text, &list) != nil {
 		return []check{s.refuse("relationships", invalid("The relationships of %s are malformed.", s.element))}
 	}
-	for _, r := range list {
-		checks = append(checks, c.relationshipCheck(s, r))
-	}
-	return checks
+	return sliceutil.Map(list, func(r relationship) check { return c.relationshipCheck(s, r) })
 }
 
 func (c *compiler) relationshipCheck(s subject, r relationship) check {

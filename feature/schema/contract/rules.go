@@ -11,6 +11,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 type bound struct {
@@ -26,10 +27,7 @@ func (s subject) count(condition string) string {
 
 // duplicates counts the rows whose values in some columns an earlier row has too. As in a unique index, nulls are distinct.
 func (s subject) duplicates(columns ...string) string {
-	quoted := make([]string, len(columns))
-	for i, c := range columns {
-		quoted[i] = ext.QuoteName(c)
-	}
+	quoted := sliceutil.Map(columns, ext.QuoteName)
 	list := strings.Join(quoted, ", ")
 	return fmt.Sprintf("SELECT coalesce(pg_catalog.sum(n - 1), 0) FROM (SELECT pg_catalog.count(*) FROM %s WHERE ROW(%s) IS NOT NULL GROUP BY %[2]s) d (n)", s.from, list)
 }
@@ -105,9 +103,7 @@ func (s subject) measure(r *rule, metric string) (query string, err error) {
 		query = s.count(strings.Join(missing, " OR "))
 	default:
 		var valid, literals []string
-		for _, value := range args.ValidValues {
-			literals = append(literals, ext.QuoteLiteral(string(value)))
-		}
+		literals = sliceutil.Map(args.ValidValues, func(value scalar) string { return ext.QuoteLiteral(string(value)) })
 		if literals != nil {
 			valid = append(valid, column+" IN ("+strings.Join(literals, ", ")+")")
 		}

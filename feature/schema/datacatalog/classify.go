@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/format"
 )
@@ -136,9 +137,7 @@ func suggestion(s catalog.Snapshot, r *desc.Relation, number int, category strin
 	l := label.PropertiesOf(s, columnID(r, number))
 	before := len(l["tags"])
 	for _, tag := range []string{"pii", category} {
-		if !slices.Contains(l["tags"], tag) {
-			l["tags"] = append(l["tags"], tag)
-		}
+		l["tags"] = sliceutil.AppendUnique(l["tags"], tag)
 	}
 	if len(l["tags"]) == before {
 		return nil

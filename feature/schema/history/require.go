@@ -12,6 +12,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/object"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -49,10 +50,7 @@ var (
 )
 
 func findRule(name string) *rule {
-	if i := slices.IndexFunc(rules, func(r *rule) bool { return r.name == name }); i >= 0 {
-		return rules[i]
-	}
-	return nil
+	return sliceutil.First(rules, func(r *rule) bool { return r.name == name })
 }
 
 // The values of a rule's key. A restore adds keys and policies long after their tables, so a restored rule spares it.

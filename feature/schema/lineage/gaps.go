@@ -7,6 +7,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // gap is a definition whose lineage is missing, in whole or in part.
@@ -28,9 +29,7 @@ func (d *definitions) incomplete(n node, err error) {
 
 func (d *definitions) addGap(g gap, err error) {
 	g.reason = pgerr.Of(err).Message
-	if !slices.Contains(d.gaps, g) {
-		d.gaps = append(d.gaps, g)
-	}
+	d.gaps = sliceutil.AppendUnique(d.gaps, g)
 }
 
 // unanalyzed returns the reason of a gap.
@@ -54,10 +53,7 @@ func (g gap) mentions(name string) bool {
 
 func (d *definitions) warnOfGaps() {
 	const listed = 10
-	var lines []string
-	for _, g := range d.gaps[:min(len(d.gaps), listed)] {
-		lines = append(lines, g.typ+" "+g.name+": "+g.reason)
-	}
+	lines := sliceutil.Map(d.gaps[:min(len(d.gaps), listed)], func(g gap) string { return g.typ + " " + g.name + ": " + g.reason })
 	if lines != nil {
 		d.session.Notice(&ext.Error{Severity: "WARNING", Code: pgerr.Warning, Message: fmt.Sprintf("definitions that could not be analyzed in full: %d", len(d.gaps)),
 			Detail: strings.Join(lines, "\n"), Hint: "datapunk.lineage_gaps() lists them."})

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/types"
 )
@@ -170,10 +171,7 @@ func (x tableStore) upsert(list []record) (added int, err error) {
 
 func (x tableStore) delete(list []record) error {
 	for part := range slices.Chunk(list, statementRows) {
-		var ids []string
-		for _, r := range part {
-			ids = append(ids, r.id().String())
-		}
+		ids := sliceutil.Map(part, func(r record) string { return r.id().String() })
 		if _, err := x.s.System("DELETE FROM datapunk_lineage.edges WHERE id IN (SELECT json_array_elements_text($1::json))", textutil.JSON(ids)); err != nil {
 			return err
 		}

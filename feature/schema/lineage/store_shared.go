@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/types"
 )
@@ -95,10 +96,7 @@ func (x sharedStore) put(list []record) error {
 }
 
 func (x sharedStore) delete(list []record) error {
-	var keys [][]byte
-	for _, r := range list {
-		keys = append(keys, sharedKey(x.s, r))
-	}
+	keys := sliceutil.Map(list, func(r record) []byte { return sharedKey(x.s, r) })
 	return deleteKeys(x.s, keys)
 }
 

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -301,9 +302,6 @@ func (s scope) change(c *logical.Change) *result {
 			s.generated.add(columnNode(s.catalog, table, a.Column), s.value(a.Expr), identity)
 		}
 	}
-	var columns []sources
-	for _, target := range c.Returning {
-		columns = append(columns, s.value(target.Expr))
-	}
+	columns := sliceutil.Map(c.Returning, func(target logical.Target) sources { return s.value(target.Expr) })
 	return s.output(c.Returning, columns)
 }

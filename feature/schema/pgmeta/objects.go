@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/sql/parser"
 )
@@ -36,12 +37,9 @@ func setClause(name, value string) string {
 	return " SET " + quote(name) + " TO " + literal(value)
 }
 
-func (c *change) setClauses(key string) (list []string) {
+func (c *change) setClauses(key string) []string {
 	settings, _ := field[map[string]string](c, key)
-	for _, name := range slices.Sorted(maps.Keys(settings)) {
-		list = append(list, setClause(name, settings[name]))
-	}
-	return list
+	return sliceutil.Map(slices.Sorted(maps.Keys(settings)), func(name string) string { return setClause(name, settings[name]) })
 }
 
 func createFunction(c *change) string {

@@ -5,6 +5,7 @@
 package pgmeta
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -200,10 +201,7 @@ func (r *resource) selection(withColumns bool) string {
 }
 
 func (r *resource) keyColumn() string {
-	if r.key != "" {
-		return r.key
-	}
-	return "id"
+	return cmp.Or(r.key, "id")
 }
 
 func (r *resource) list(q *request) (any, error) {

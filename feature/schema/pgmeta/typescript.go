@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 )
 
@@ -49,20 +50,16 @@ func block(members ...string) string {
 }
 
 func blockOf[T any](list []T, member func(T) string) string {
-	var members []string
-	for _, x := range list {
-		members = append(members, member(x))
-	}
+	members := sliceutil.Map(list, member)
 	return block(members...)
 }
 
-func stringList(list []string) string { return "[" + textutil.Commas(list, func(label string) string { return textutil.JSON(label) }) + "]" }
+func stringList(list []string) string {
+	return "[" + textutil.Commas(list, func(label string) string { return textutil.JSON(label) }) + "]"
+}
 
 func enumUnion(t *typeModel) string {
-	var labels []string
-	for _, label := range t.Labels {
-		labels = append(labels, textutil.JSON(label))
-	}
+	labels := sliceutil.Map(t.Labels, func(label string) string { return textutil.JSON(label) })
 	return strings.Join(labels, " | ") + textutil.When(labels == nil, "never")
 }
 

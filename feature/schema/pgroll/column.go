@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/mask"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 )
 
@@ -129,9 +130,7 @@ type shadowing struct {
 // shadow gives some columns of a table shadow columns. up reads the columns as they are now, and down as they are afterwards.
 func (p *planner) shadow(t *table, changes ...shadowing) {
 	var before columnList
-	for _, c := range t.columns {
-		before = append(before, namedColumn{c.name, new(*c.column)})
-	}
+	before = sliceutil.Map(t.columns, func(c namedColumn) namedColumn { return namedColumn{c.name, new(*c.column)} })
 	var downs []func()
 	for _, change := range changes {
 		c, same := p.column(t.columns, change.name), quote(change.name)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/types/safesql"
 )
@@ -140,10 +141,7 @@ func (p *planner) shadowAll(t *table, names []string, up, down map[string]string
 			p.fail(invalid("\"%s\" in up or down is not a column of the constraint", name))
 		}
 	}
-	var changes []shadowing
-	for _, name := range names {
-		changes = append(changes, shadowing{name: name, up: up[name], down: down[name]})
-	}
+	changes := sliceutil.Map(names, func(name string) shadowing { return shadowing{name: name, up: up[name], down: down[name]} })
 	p.shadow(t, changes...)
 }
 

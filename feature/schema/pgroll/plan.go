@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 )
 
@@ -123,10 +124,7 @@ func loadColumns(r *runner, relation string) (list columnList) {
 }
 
 func (p *planner) findTable(name string) *table {
-	if i := slices.IndexFunc(p.tables, func(t *table) bool { return t.name == name }); i >= 0 {
-		return p.tables[i]
-	}
-	return nil
+	return sliceutil.First(p.tables, func(t *table) bool { return t.name == name })
 }
 
 // table finds a table that the current role owns. After an error it returns an empty one, as column does, so that callers can go on.

@@ -15,6 +15,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/retry"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/parser"
 	"datapunk/types/safesql"
 )
@@ -78,11 +79,8 @@ func (r *runner) catalog(sql string, args ...any) (rows []ext.Row) {
 func deparsed(row ext.Row, column int) string { return safesql.Unchecked(row.Text(column)).String() }
 
 // texts returns the first column of such a query.
-func (r *runner) texts(sql string, args ...any) (list []string) {
-	for _, row := range r.catalog(sql, args...) {
-		list = append(list, safesql.Unchecked(row.Text(0)).String())
-	}
-	return list
+func (r *runner) texts(sql string, args ...any) []string {
+	return sliceutil.Map(r.catalog(sql, args...), func(row ext.Row) string { return safesql.Unchecked(row.Text(0)).String() })
 }
 
 // withSettings runs fn with local values of some settings, given as names and values in turn.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/sql/parser"
 	"datapunk/types/safesql"
@@ -147,13 +148,10 @@ func (o *rawSQL) start(p *planner) {
 	p.tables = loadTables(p.runner, p.m.schema)
 }
 
-func (p *planner) split(script string) (list []string) {
+func (p *planner) split(script string) []string {
 	statements, err := parser.Parse(script)
 	if err != nil {
 		p.fail(invalid("invalid SQL: %s", pgerr.Of(err).Message))
 	}
-	for _, s := range statements {
-		list = append(list, safesql.Unchecked(s.Text).String())
-	}
-	return list
+	return sliceutil.Map(statements, func(s parser.Statement) string { return safesql.Unchecked(s.Text).String() })
 }

@@ -1,6 +1,7 @@
 package sqlcheck
 
 import (
+	"maps"
 	"slices"
 
 	"datapunk/catalog"
@@ -99,9 +100,7 @@ func columnsOf(list ...expr.Expr) (ids []expr.ColumnID) {
 	for _, e := range list {
 		expr.Columns(e, set)
 	}
-	for id := range set {
-		ids = append(ids, id)
-	}
+	ids = slices.AppendSeq(ids, maps.Keys(set))
 	return ids
 }
 

@@ -1,6 +1,7 @@
 package postgis
 
 import (
+	"cmp"
 	"strings"
 
 	"datapunk/feature/search/postgis/codec"
@@ -80,9 +81,7 @@ func (c *call) geoms(k int) (list []*geo.Geometry, err error) {
 			continue
 		}
 		s := geo.Stored(v.String(i))
-		if first == "" {
-			first = s
-		}
+		first = cmp.Or(first, s)
 		if err := c.checkSRID(first, s); err != nil {
 			return nil, err
 		}

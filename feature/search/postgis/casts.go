@@ -6,6 +6,7 @@ import (
 
 	"datapunk/feature/search/postgis/codec"
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 	"datapunk/types/geometry"
 )
 
@@ -38,10 +39,7 @@ func (l *library) casts() {
 func (l *library) builtinShapeCasts() {
 	convert := func(name string, t geo.Type, read func([]byte) []geometry.Point, write func([]geometry.Point) []byte) {
 		l.cast(name, "geometry", explicitCast, func(c *call) (any, error) {
-			var path []geo.Coord
-			for _, p := range read(c.args[0].Bytes(c.i)) {
-				path = append(path, geo.Coord{X: p.X, Y: p.Y})
-			}
+			path := sliceutil.Map(read(c.args[0].Bytes(c.i)), func(p geometry.Point) geo.Coord { return geo.Coord{X: p.X, Y: p.Y} })
 			if t != geo.Polygon {
 				return &geo.Geometry{Type: t, Points: path}, nil
 			}
@@ -75,9 +73,6 @@ func (l *library) builtinShapeCasts() {
 	}
 }
 
-func builtinPoints(path ...geo.Coord) (list []geometry.Point) {
-	for _, c := range path {
-		list = append(list, geometry.Point{X: c.X, Y: c.Y})
-	}
-	return list
+func builtinPoints(path ...geo.Coord) []geometry.Point {
+	return sliceutil.Map(path, func(c geo.Coord) geometry.Point { return geometry.Point{X: c.X, Y: c.Y} })
 }

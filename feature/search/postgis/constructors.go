@@ -1,6 +1,8 @@
 package postgis
 
 import (
+	"slices"
+
 	"datapunk/feature/search/postgis/geo"
 )
 
@@ -45,10 +47,8 @@ func (l *library) constructors() {
 	})
 	l.combiner("ST_MakeLine", "", lineThrough)
 	l.combiner("ST_Collect", " NULLS", func(list []*geo.Geometry) (any, error) {
-		for _, g := range list {
-			if g.Layout != list[0].Layout {
-				return nil, failf("Cannot ST_Collect geometries with differing dimensionality.")
-			}
+		if slices.ContainsFunc(list, func(g *geo.Geometry) bool { return g.Layout != list[0].Layout }) {
+			return nil, failf("Cannot ST_Collect geometries with differing dimensionality.")
 		}
 		return list[0].Collect(list), nil
 	})

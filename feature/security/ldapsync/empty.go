@@ -8,6 +8,7 @@ import (
 	"github.com/go-ldap/ldap/v3"
 
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
 	"datapunk/server/auth/provision"
 )
 
@@ -36,10 +37,7 @@ func (d *directory) allHaveLeft(r roleRule, groups []*ldap.Entry) bool {
 // canGive reports whether any of the templates could yield a name.
 func canGive(templates []template, name string) bool {
 	return slices.ContainsFunc(templates, func(t template) bool {
-		parts := make([]string, len(t.literals))
-		for i, literal := range t.literals {
-			parts[i] = regexp.QuoteMeta(literal)
-		}
+		parts := sliceutil.Map(t.literals, regexp.QuoteMeta)
 		matched, err := regexp.MatchString("^"+strings.Join(parts, ".+")+"$", name)
 		return matched || err != nil
 	})

@@ -9,6 +9,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/secret"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/conceal"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -56,10 +57,7 @@ func (r *rule) cellOf(s ext.Session, columns []string, row []*vector.Vector) cel
 		return cell{}
 	}
 	values := func(names ...string) ext.Row {
-		var picked []*vector.Vector
-		for _, name := range names {
-			picked = append(picked, row[slices.Index(columns, name)])
-		}
+		picked := sliceutil.Map(names, func(name string) *vector.Vector { return row[slices.Index(columns, name)] })
 		return ext.RowOf(s.Env().Format, picked, 0)
 	}
 	c := cell{key: r.key, associated: associatedData(values(r.associated...))}

@@ -16,6 +16,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/secret"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -54,9 +55,7 @@ func parseRule(column, text string) (*rule, error) {
 	if m[1] != "" {
 		r.key, r.keyColumn = "", r.key
 	}
-	for _, name := range names.FindAllString(m[4]+" "+m[3]+" "+m[5], -1) {
-		r.associated = append(r.associated, unquote(name))
-	}
+	r.associated = sliceutil.Map(names.FindAllString(m[4]+" "+m[3]+" "+m[5], -1), unquote)
 	if m[6] != "" {
 		r.mode = deterministic
 	}

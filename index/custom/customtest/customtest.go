@@ -14,6 +14,7 @@ import (
 
 	"datapunk/index"
 	"datapunk/index/custom"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/kvtest"
 	"datapunk/types"
@@ -70,9 +71,7 @@ type suite struct {
 
 func (s *suite) open() index.Searched {
 	def := index.Def{Prefix: kv.StoragePrefix(nil, kv.FirstStorage), Options: s.Options}
-	for _, t := range s.Keys {
-		def.Keys = append(def.Keys, index.Key{Column: keycodec.Column{Type: t}})
-	}
+	def.Keys = sliceutil.Map(s.Keys, func(t *types.Type) index.Key { return index.Key{Column: keycodec.Column{Type: t}} })
 	return custom.Kind{Method: s.method}.Open(def).(index.Searched)
 }
 
@@ -115,10 +114,7 @@ func (s *suite) fill() error {
 	group.Wait()
 	other := s.open()
 	for row, e := range slices.Backward(entries) {
-		var values []*vector.Vector
-		for _, v := range s.columns {
-			values = append(values, vector.NewConst(v, row))
-		}
+		values := sliceutil.Map(s.columns, func(v *vector.Vector) *vector.Vector { return vector.NewConst(v, row) })
 		if again := other.Entry(index.Entry{}, values, nil, row, rowKey(row)); !bytes.Equal(e.Key, again.Key) || !bytes.Equal(e.Value, again.Value) {
 			return fmt.Errorf("row %d has two different entries", row)
 		}

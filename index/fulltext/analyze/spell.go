@@ -1,6 +1,7 @@
 package analyze
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"sort"
@@ -62,9 +63,7 @@ const (
 
 // finish makes what is looked up of what was read.
 func (s *speller) finish(list []*affix) {
-	for word := range s.words {
-		s.order = append(s.order, word)
-	}
+	s.order = slices.AppendSeq(s.order, maps.Keys(s.words))
 	sort.Strings(s.order)
 	used := map[string]bool{}
 	for _, w := range s.words {

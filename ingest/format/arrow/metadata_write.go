@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	flatbuffers "github.com/google/flatbuffers/go"
+
+	"datapunk/internal/sliceutil"
 )
 
 // slots is a FlatBuffers table to be written, with the fields in the order of Arrow's .fbs files. nil is an absent field, and a union
@@ -25,10 +27,7 @@ func (s slots) encode() []byte {
 }
 
 func (s slots) build(b *flatbuffers.Builder) flatbuffers.UOffsetT {
-	offsets := make([]flatbuffers.UOffsetT, len(s))
-	for i, value := range s {
-		offsets[i] = buildReferenced(b, value)
-	}
+	offsets := sliceutil.Map(s, func(value any) flatbuffers.UOffsetT { return buildReferenced(b, value) })
 	b.StartObject(len(s))
 	for i, value := range s {
 		switch v := value.(type) {
@@ -60,10 +59,7 @@ func buildReferenced(b *flatbuffers.Builder, value any) flatbuffers.UOffsetT {
 	case slots:
 		return v.build(b)
 	case []slots:
-		var tables []flatbuffers.UOffsetT
-		for _, s := range v {
-			tables = append(tables, s.build(b))
-		}
+		tables := sliceutil.Map(v, func(s slots) flatbuffers.UOffsetT { return s.build(b) })
 		return b.CreateVectorOfTables(tables)
 	case structs:
 		b.StartVector(8, len(v.data), 8)

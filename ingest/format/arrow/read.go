@@ -10,6 +10,7 @@ import (
 	"datapunk/ingest/format/decode"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types/vector"
 )
 
@@ -55,10 +56,7 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 	if t.Estimate, t.PartCount, t.Cursor = float64(t.rows), len(t.blocks), t.cursor; len(t.dictionaries) > 0 {
 		t.PartCount = 1
 	}
-	var columns []format.Column
-	for _, f := range t.fields {
-		columns = append(columns, f.Column)
-	}
+	columns := sliceutil.Map(t.fields, func(f *field) format.Column { return f.Column })
 	return t, t.Choose(columns)
 }
 
@@ -242,9 +240,7 @@ func (l *loader) load(f *field, needed bool) *data {
 	for range count {
 		d.buffers = append(d.buffers, l.buffer(needed))
 	}
-	for _, child := range f.children {
-		d.parts = append(d.parts, l.load(child, needed))
-	}
+	d.parts = sliceutil.Map(f.children, func(child *field) *data { return l.load(child, needed) })
 	if f.layout == dictionaryLayout {
 		d.parts = l.c.dictionaries[f.dictionary]
 	}

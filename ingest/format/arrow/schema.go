@@ -7,6 +7,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/decode"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	pgformat "datapunk/types/format"
@@ -297,9 +298,7 @@ func (f *field) nested(t object) {
 
 // memberNames returns new names for the members of a struct if some are equal, since jsonb would keep only the last.
 func memberNames(members []*field) (names []string) {
-	for _, m := range members {
-		names = append(names, m.Name)
-	}
+	names = sliceutil.Map(members, func(m *field) string { return m.Name })
 	if len(slices.Compact(slices.Sorted(slices.Values(names)))) == len(names) {
 		return nil
 	}

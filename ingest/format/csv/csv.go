@@ -8,6 +8,7 @@ package csv
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -67,10 +68,8 @@ func (t *table) null(text []byte, quoted bool) bool {
 	if quoted {
 		return false
 	}
-	for _, n := range t.nulls {
-		if string(text) == n {
-			return true
-		}
+	if slices.ContainsFunc(t.nulls, func(n string) bool { return string(text) == n }) {
+		return true
 	}
 	return false
 }

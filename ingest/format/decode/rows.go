@@ -5,6 +5,7 @@ import (
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/tolerate"
+	"datapunk/internal/sliceutil"
 	"datapunk/types/vector"
 )
 
@@ -65,9 +66,7 @@ func (t *Table) Close() error { return t.File.Close() }
 // Read implements format.Table.
 func (t *Table) Read(part int, columns []int, _ []format.Condition) (format.Rows, error) {
 	r := &rows{t: t, columns: columns}
-	for _, c := range columns {
-		r.fields = append(r.fields, t.fields[c])
-	}
+	r.fields = sliceutil.Map(columns, func(c int) int { return t.fields[c] })
 	if err := Catch(func() { r.Cursor = t.Cursor(part, r.fields) }); err != nil {
 		return nil, t.File.Wrap(err)
 	}

@@ -1,6 +1,7 @@
 package guess
 
 import (
+	"slices"
 	"unsafe"
 
 	"datapunk/types/datetime"
@@ -11,12 +12,7 @@ var iso = &datetime.Style{}
 
 // digits tells whether all of some places are digits.
 func digits(text []byte, places ...int) bool {
-	for _, i := range places {
-		if text[i]-'0' > 9 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(places, func(i int) bool { return text[i]-'0' > 9 })
 }
 
 func isDate(text []byte) bool {

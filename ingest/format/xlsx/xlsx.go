@@ -18,6 +18,7 @@ import (
 	"datapunk/ingest/format/spelling"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // Format is Office Open XML.
@@ -180,11 +181,8 @@ func (w *workbook) isEmpty(s sheetEntry) (empty bool) {
 	return empty
 }
 
-func sheetNames(sheets []sheetEntry) (names []string) {
-	for _, s := range sheets {
-		names = append(names, s.name)
-	}
-	return names
+func sheetNames(sheets []sheetEntry) []string {
+	return sliceutil.Map(sheets, func(s sheetEntry) string { return s.name })
 }
 
 func (w *workbook) readStrings(s *scanner) {

@@ -10,6 +10,8 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+
+	"datapunk/internal/sliceutil"
 )
 
 // Rules has the rules of pg_hba.conf, of which the first match applies, and the user name maps of pg_ident.conf.
@@ -26,9 +28,7 @@ func Read(file, maps string) (*Rules, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, l := range list {
-		r.List = append(r.List, rule(l))
-	}
+	r.List = sliceutil.Map(list, rule)
 	r.Maps, err = ReadMaps(maps)
 	return r, err
 }
@@ -65,12 +65,7 @@ type Client struct {
 
 // Find returns the first matching rule, or nil.
 func (r *Rules) Find(ctx context.Context, c Client) *Rule {
-	for _, x := range r.List {
-		if x.Problem == "" && x.fits(ctx, c) {
-			return x
-		}
-	}
-	return nil
+	return sliceutil.First(r.List, func(x *Rule) bool { return x.Problem == "" && x.fits(ctx, c) })
 }
 
 func (r *Rule) fits(ctx context.Context, c Client) bool {

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"datapunk/internal/sliceutil"
 )
 
 // expandedLines reads a file, and replaces include, include_if_exists and include_dir with the lines that they name.
@@ -60,10 +62,7 @@ func includedFiles(l line) (files []string, err error) {
 }
 
 // Sources returns the file that each entry of a configuration file comes from, or nil if it cannot be read.
-func Sources(path string) (files []string) {
+func Sources(path string) []string {
 	list, _ := expandedLines(path)
-	for _, l := range list {
-		files = append(files, l.file)
-	}
-	return files
+	return sliceutil.Map(list, func(l line) string { return l.file })
 }

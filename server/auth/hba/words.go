@@ -65,8 +65,7 @@ type line struct {
 func lines(path string) (list []line, err error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		var of *os.PathError
-		if errors.As(err, &of) {
+		if of, ok := errors.AsType[*os.PathError](err); ok {
 			err = of.Err
 		}
 		return nil, fmt.Errorf("could not open file \"%s\": %w", path, err)

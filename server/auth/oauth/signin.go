@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 
 	"golang.org/x/oauth2"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/server/auth/oidc"
 )
 
@@ -31,9 +31,7 @@ func (v *Validator) client(ctx context.Context, redirect string) (*oauth2.Config
 	if o.ClientSecret == "" {
 		c.Endpoint.AuthStyle = oauth2.AuthStyleInParams
 	}
-	if !slices.Contains(c.Scopes, "openid") {
-		c.Scopes = append(c.Scopes, "openid")
-	}
+	c.Scopes = sliceutil.AppendUnique(c.Scopes, "openid")
 	return c, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"datapunk/catalog"
+	"datapunk/internal/maputil"
 	"datapunk/planner/explain"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
@@ -31,10 +32,7 @@ func (e *Explain) trace(key string, now func() datetime.Timestamp) *trace {
 	if e == nil {
 		return nil
 	}
-	if e.traces == nil {
-		e.traces = map[string]*trace{}
-	}
-	e.traces[key] = &trace{measures: explaincmd.Instrumentation{Now: now, Timing: e.Options.Timing}}
+	maputil.Put(&e.traces, key, &trace{measures: explaincmd.Instrumentation{Now: now, Timing: e.Options.Timing}})
 	return e.traces[key]
 }
 

@@ -13,6 +13,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -54,9 +55,7 @@ func (co Coordinator) Open(view kv.View, x *expr.FileRows, text []byte, given []
 		t.request.Query, t.request.Values = t.request.Given, append(t.request.Values, valuesOf(v, 1))
 	}
 	t.request.Given, t.request.trace = "", explained.trace(string(text), co.env.Now)
-	for _, c := range x.Columns {
-		t.types = append(t.types, c.Type)
-	}
+	t.types = sliceutil.Map(x.Columns, func(c types.Field) *types.Type { return c.Type })
 	t.init()
 	if t.request.Shards != nil {
 		if err := t.startShards(view); err != nil {

@@ -8,6 +8,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/planner/fragment"
@@ -161,10 +162,7 @@ func (co Coordinator) bindRequest(snapshot catalog.Snapshot, o *request) (*logic
 	if err != nil {
 		return nil, nil, err
 	}
-	var of []*types.Type
-	for _, p := range params {
-		of = append(of, p.Type)
-	}
+	of := sliceutil.Map(params, func(p *vector.Vector) *types.Type { return p.Type })
 	list, err := parser.Parse(o.Query)
 	if err != nil {
 		return nil, nil, err

@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/cluster/rpc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/shard/placement"
@@ -111,10 +112,7 @@ func (h *planner) label(r *shardRequest) string {
 	if r.Exchange == nil {
 		return text
 	}
-	var names []string
-	for _, oid := range r.Exchange.Tables {
-		names = append(names, h.snapshot.Relation(oid).Name)
-	}
+	names := sliceutil.Map(r.Exchange.Tables, func(oid types.OID) string { return h.snapshot.Relation(oid).Name })
 	return text + ", hash exchange of " + strings.Join(names, ", ")
 }
 

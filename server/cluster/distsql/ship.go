@@ -102,10 +102,8 @@ func (s *Shipment) canWrite(h *planner, q *logical.Query, r *desc.Relation) bool
 		return false
 	}
 	if r.Partition != nil { // routing a row locks and may create partitions
-		for _, key := range r.Partition.Keys {
-			if inserts || updated(key.Column) {
-				return false
-			}
+		if slices.ContainsFunc(r.Partition.Keys, func(key desc.PartitionKey) bool { return inserts || updated(key.Column) }) {
+			return false
 		}
 	} else if r.Bound != nil && !deletes && !plainPartitionKeys(s.snapshot, r) {
 		return false
@@ -144,10 +142,8 @@ func (s *Shipment) canWrite(h *planner, q *logical.Query, r *desc.Relation) bool
 func plainPartitionKeys(snapshot catalog.Snapshot, r *desc.Relation) bool {
 	for r.Bound != nil {
 		r = snapshot.Relation(r.Parents[0])
-		for _, key := range r.Partition.Keys {
-			if key.Column == 0 {
-				return false
-			}
+		if slices.ContainsFunc(r.Partition.Keys, func(key desc.PartitionKey) bool { return key.Column == 0 }) {
+			return false
 		}
 	}
 	return true

@@ -9,6 +9,7 @@ import (
 	"datapunk/cluster/consensus"
 	"datapunk/cluster/link"
 	"datapunk/internal/clock"
+	"datapunk/internal/maputil"
 )
 
 // Addresses are kept in the Raft log, so changing one takes a leader. When a majority has moved there is none. Members then
@@ -42,10 +43,7 @@ func (m *Member) found(id consensus.ID, address string) {
 	b := &m.addresses
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.moves == nil {
-		b.moves = map[consensus.ID]move{}
-	}
-	b.moves[id] = move{x.Address, address}
+	maputil.Put(&b.moves, id, move{x.Address, address})
 }
 
 func (m *Member) peerAddresses() (list []string) {

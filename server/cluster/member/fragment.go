@@ -9,6 +9,7 @@ import (
 
 	"datapunk/cluster/consensus"
 	"datapunk/cluster/link"
+	"datapunk/internal/maputil"
 )
 
 // The leader sends fragments of a distributed query to other nodes. This file only transports them; package distsql defines the
@@ -96,10 +97,7 @@ func (p *idleLinks) put(to uint64, l shareLink) {
 		l.conn.Close()
 		return
 	}
-	if p.to == nil {
-		p.to = map[uint64][]shareLink{}
-	}
-	p.to[to] = append(p.to[to], l)
+	maputil.Put(&p.to, to, append(p.to[to], l))
 }
 
 // close closes the idle links to nodes for which wanted is false.

@@ -8,6 +8,7 @@ import (
 	"datapunk/cluster/consensus"
 	"datapunk/cluster/link"
 	"datapunk/internal/clock"
+	"datapunk/internal/maputil"
 )
 
 // The link of a session that is proxied to the leader may be idle for hours. Neither end would notice that the other is
@@ -26,10 +27,7 @@ type watched struct {
 func (w *watched) add(c io.Closer, gone func(*consensus.Status) bool) (remove func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.links == nil {
-		w.links = map[io.Closer]func(*consensus.Status) bool{}
-	}
-	w.links[c] = gone
+	maputil.Put(&w.links, c, gone)
 	return func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()

@@ -21,6 +21,7 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/durable"
 	"datapunk/internal/quarantine"
+	"datapunk/internal/sliceutil"
 )
 
 // A member whose Raft log is damaged may have forgotten a vote, or entries that it has confirmed. So it never takes part under its
@@ -133,10 +134,7 @@ func (m *Member) rejoin(ctx context.Context, a *trust.Authority, damage error) e
 func (m *Member) quarantineLog(damage error) (kept string, err error) {
 	dir, discarded := filepath.Join(m.dir, logFolder), filepath.Join(m.dir, passingPrefix+logFolder)
 	entries, err := os.ReadDir(dir)
-	var names []string
-	for _, e := range entries {
-		names = append(names, filepath.Join(folder, logFolder, e.Name()))
-	}
+	names := sliceutil.Map(entries, func(e os.DirEntry) string { return filepath.Join(folder, logFolder, e.Name()) })
 	if err == nil {
 		kept, err = quarantine.Keep(m.Data, damage.Error(), names...)
 	}

@@ -14,6 +14,7 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/quarantine"
 	"datapunk/internal/retry"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/kv/stream"
@@ -152,10 +153,7 @@ func (m *replica) installImage(ctx context.Context) error {
 	if cause == nil {
 		return m.images.install()
 	}
-	var names []string
-	for _, damage := range m.repair.known {
-		names = append(names, damage.File)
-	}
+	names := sliceutil.Map(m.repair.known, func(damage kv.CorruptionError) string { return damage.File })
 	found, _ := store.CheckFiles(ctx, m.Data, func(float64) {}) // an error must not prevent the repair
 	for _, damage := range found {
 		names = append(names, damage.File)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"datapunk/internal/maputil"
 	"datapunk/internal/retry"
 )
 
@@ -75,10 +76,7 @@ func (b *backoff) allow(node uint64, now time.Time) bool {
 func (b *backoff) fail(node uint64, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.pauses == nil {
-		b.pauses = map[uint64]pause{}
-	}
-	b.pauses[node] = pause{now, b.pauses[node].earlier}
+	maputil.Put(&b.pauses, node, pause{now, b.pauses[node].earlier})
 }
 
 func (b *backoff) succeed(node uint64) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/cluster/raftgroup/layout"
@@ -58,10 +59,7 @@ const maxConcurrent = 8
 
 // createGroups follows R1.
 func (g *Manager) createGroups(ctx context.Context, db *shard.DB, groups []layout.Group) error {
-	var reserved []record
-	for _, x := range groups {
-		reserved = append(reserved, record{ID: x.ID})
-	}
+	reserved := sliceutil.Map(groups, func(x layout.Group) record { return record{ID: x.ID} })
 	if err := g.saveRecords(ctx, db, reserved...); err != nil {
 		return err
 	}

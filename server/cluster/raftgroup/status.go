@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"datapunk/cluster/consensus"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/cluster/member"
@@ -41,9 +42,7 @@ func (g *Manager) List(ctx context.Context) (list []shard.GroupStatus, _ error) 
 	groups, err := g.Status(ctx)
 	for _, x := range groups {
 		brief := shard.GroupStatus{ID: x.ID, Leader: x.Leader}
-		for _, r := range x.Replicas {
-			brief.Replicas = append(brief.Replicas, r.ReplicaStatus)
-		}
+		brief.Replicas = sliceutil.Map(x.Replicas, func(r ReplicaStatus) shard.ReplicaStatus { return r.ReplicaStatus })
 		list = append(list, brief)
 	}
 	return list, err

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"datapunk/cluster/consensus"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/server/cluster/member"
@@ -81,10 +82,7 @@ func (s *survey) assemble(r record) *groupState {
 
 // group returns nil for one that is not ready.
 func (s *survey) group(id kv.GroupID) *groupState {
-	if i := slices.IndexFunc(s.groups, func(x *groupState) bool { return x.ID == id }); i >= 0 {
-		return s.groups[i]
-	}
-	return nil
+	return sliceutil.First(s.groups, func(x *groupState) bool { return x.ID == id })
 }
 
 // voters returns their nodes, in order.

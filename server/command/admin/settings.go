@@ -1,13 +1,13 @@
 package admin
 
-import "datapunk/ext"
+import (
+	"datapunk/ext"
+	"datapunk/internal/sliceutil"
+)
 
 // SettingsHistory implements datapunk.Admin.
 func (a *Admin) SettingsHistory() (rows []ext.Row, _ error) {
-	for _, row := range a.env.Settings.History() {
-		rows = append(rows, row)
-	}
-	return rows, nil
+	return sliceutil.Map(a.env.Settings.History(), func(row []any) ext.Row { return row }), nil
 }
 
 // RevertSetting implements datapunk.Admin.

@@ -15,6 +15,7 @@ import (
 	"datapunk/ext/object"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/server/command/copydata"
 	"datapunk/server/monitor/stats"
@@ -182,10 +183,7 @@ func copyTo(ctx context.Context, env *Env, sql string, n *pg.CopyStmt, f *copyda
 		return "", err
 	}
 	defer done()
-	var columns []string
-	for _, c := range q.Columns {
-		columns = append(columns, c.Name)
-	}
+	columns := sliceutil.Map(q.Columns, func(c client.Column) string { return c.Name })
 	if err := f.Resolve(columns, relation); err != nil {
 		return "", err
 	}

@@ -12,6 +12,7 @@ import (
 	"datapunk/executor/tally"
 	ingest "datapunk/ingest/files"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/server/pgwire/client"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -258,10 +259,7 @@ func (f *Copy) To(ctx context.Context, env *Env, q Query) error {
 	if f.form != nil {
 		return f.writeForm(env, q, out)
 	}
-	var names []string
-	for _, c := range q.Columns {
-		names = append(names, c.Name)
-	}
+	names := sliceutil.Map(q.Columns, func(c client.Column) string { return c.Name })
 	w, err := NewWriter(out, &f.CopyFormat, env.Values, names)
 	if err != nil {
 		return err

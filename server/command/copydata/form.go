@@ -11,6 +11,7 @@ import (
 	ingest "datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/server/pgwire/client"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
@@ -116,9 +117,7 @@ func (f *Copy) openForm(env *Env, source client.CopySource, cols []logical.Col) 
 	if f.hooked != nil {
 		r.Reject = f.hooked.reject
 	}
-	for _, c := range cols {
-		r.Columns = append(r.Columns, format.Column{Name: c.Name, Type: c.Type, Mod: c.Mod})
-	}
+	r.Columns = sliceutil.Map(cols, func(c logical.Col) format.Column { return format.Column{Name: c.Name, Type: c.Type, Mod: c.Mod} })
 	table, err := ingest.Open(from, "read_"+f.formName, []string{name}, r)
 	if err != nil {
 		out.sent.Close()

@@ -3,6 +3,7 @@ package explaincmd
 import (
 	"sync"
 
+	"datapunk/internal/maputil"
 	"datapunk/internal/meter"
 	"datapunk/planner/plan"
 )
@@ -19,10 +20,7 @@ type nodeWork struct {
 // workOf is called under m.mu.
 func (m *Instrumentation) workOf(n plan.Node) *nodeWork {
 	if m.Meter != nil && m.work[n] == nil {
-		if m.work == nil {
-			m.work = map[plan.Node]*nodeWork{}
-		}
-		m.work[n] = &nodeWork{meter: m.Meter}
+		maputil.Put(&m.work, n, &nodeWork{meter: m.Meter})
 	}
 	return m.work[n]
 }

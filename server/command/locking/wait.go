@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 )
 
@@ -43,10 +44,7 @@ func WaitMessage(w kv.LongWait, pid int32, pids map[kv.SessionID]int32) *pgerr.E
 			what = "Processes"
 		}
 		list := func(ids []kv.SessionID) string {
-			var out []string
-			for _, id := range ids {
-				out = append(out, strconv.Itoa(int(pids[id])))
-			}
+			out := sliceutil.Map(ids, func(id kv.SessionID) string { return strconv.Itoa(int(pids[id])) })
 			return strings.Join(out, ", ")
 		}
 		e.Detail = fmt.Sprintf("%s holding the lock: %s. Wait queue: %s.", what, list(w.Holders), list(w.Queue))

@@ -8,6 +8,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	pgformat "datapunk/types/format"
 	"datapunk/types/vector"
 )
@@ -31,11 +32,8 @@ type viewTable struct {
 	style *pgformat.Context
 }
 
-func (t viewTable) Columns() (list []format.Column) {
-	for _, c := range t.view.Columns {
-		list = append(list, format.Column{Name: c.Name, Type: c.Type, Mod: -1})
-	}
-	return list
+func (t viewTable) Columns() []format.Column {
+	return sliceutil.Map(t.view.Columns, func(c ext.Column) format.Column { return format.Column{Name: c.Name, Type: c.Type, Mod: -1} })
 }
 
 func (viewTable) Rows() float64 { return 0 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -49,11 +50,8 @@ func (k *Contribution) AddRow(style *format.Context, columns []*types.Type, row 
 	return nil
 }
 
-func newRow(columns []*types.Type) (values []*vector.Vector) {
-	for _, t := range columns {
-		values = append(values, vector.New(t.BaseType(), 1))
-	}
-	return values
+func newRow(columns []*types.Type) []*vector.Vector {
+	return sliceutil.Map(columns, func(t *types.Type) *vector.Vector { return vector.New(t.BaseType(), 1) })
 }
 
 func textOf(style *format.Context, v *vector.Vector, i int) *string {

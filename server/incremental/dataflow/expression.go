@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -39,18 +40,12 @@ func reference(c logical.Col) expr.Expr {
 	return &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: c.ID, Name: c.Name}
 }
 
-func references(cols []logical.Col) (list []expr.Expr) {
-	for _, c := range cols {
-		list = append(list, reference(c))
-	}
-	return list
+func references(cols []logical.Col) []expr.Expr {
+	return sliceutil.Map(cols, reference)
 }
 
-func targetsOf(cols []logical.Col) (list []logical.Target) {
-	for _, c := range cols {
-		list = append(list, logical.Target{ID: c.ID, Expr: reference(c)})
-	}
-	return list
+func targetsOf(cols []logical.Col) []logical.Target {
+	return sliceutil.Map(cols, func(c logical.Col) logical.Target { return logical.Target{ID: c.ID, Expr: reference(c)} })
 }
 
 func split(targets []logical.Target) (cols []logical.Col, values []expr.Expr) {

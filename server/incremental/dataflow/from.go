@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/estimate"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -164,10 +165,7 @@ func (c *Circuit) innerJoin(items []logical.FromItem, where []expr.Expr, need co
 		s = c.filter(s, p.take(s.cols))
 		return c.prune(s, p.needed())
 	}
-	var inputs []*stream
-	for _, item := range p.items {
-		inputs = append(inputs, narrow(c.item(item, p.needed())))
-	}
+	inputs := sliceutil.Map(p.items, func(item logical.FromItem) *stream { return narrow(c.item(item, p.needed())) })
 	if inputs == nil {
 		inputs = []*stream{narrow(c.unit())}
 	}

@@ -15,6 +15,7 @@ import (
 	"datapunk/executor/largeobject"
 	"datapunk/index/column"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -166,10 +167,7 @@ func (all Objects) Describe(damage *kv.CorruptionError) string {
 	if len(affected) == 0 {
 		return damage.Error()
 	}
-	var names []string
-	for _, o := range affected[:min(len(affected), maxNamed)] {
-		names = append(names, o.Qualified())
-	}
+	names := sliceutil.Map(affected[:min(len(affected), maxNamed)], Object.Qualified)
 	if len(affected) > maxNamed {
 		names = append(names, fmt.Sprintf("and %d more", len(affected)-maxNamed))
 	}

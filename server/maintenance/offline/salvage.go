@@ -18,6 +18,7 @@ import (
 	"datapunk/executor/verify"
 	"datapunk/internal/crypt"
 	"datapunk/internal/durable"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/kv/txn"
@@ -167,9 +168,7 @@ func (v *salvage) reportLosses(objects integrity.Objects) (stale integrity.Objec
 		}
 		if o.Derived() && (v.readOnly || slices.ContainsFunc(damaged, source)) {
 			o.Storage = 0 // a table's segments may be in several
-			if !slices.Contains(stale, o) {
-				stale = append(stale, o)
-			}
+			stale = sliceutil.AppendUnique(stale, o)
 		}
 	}
 	return stale

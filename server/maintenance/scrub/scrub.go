@@ -22,6 +22,7 @@ import (
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/server/maintenance"
 	"datapunk/types"
@@ -180,10 +181,6 @@ func (s *Scrubber) Status(ctx context.Context) Status {
 		}
 		status.Upgrading = status.Upgrading || c.segments.Newest == nil && !c.relation.Index.Unused && s.awaitsCheck(c.catalog, c.relation)
 	}
-	for _, f := range s.record.Findings {
-		if f.At.After(shared.Acknowledged) && s.applies(f) {
-			status.Findings = append(status.Findings, f)
-		}
-	}
+	status.Findings = sliceutil.Filter(s.record.Findings, func(f Finding) bool { return f.At.After(shared.Acknowledged) && s.applies(f) })
 	return status
 }

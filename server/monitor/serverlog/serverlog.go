@@ -176,10 +176,7 @@ func (j *Journal) Close() {
 }
 
 func severity(e *pgerr.Error) string {
-	if e.Severity == "" {
-		return "ERROR"
-	}
-	return e.Severity
+	return cmp.Or(e.Severity, "ERROR")
 }
 
 func code(e *pgerr.Error) string {

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/server/pgwire/client"
 	"datapunk/server/replication/logicalrep"
@@ -195,10 +196,7 @@ func (a *applier) change(ctx context.Context, m *logicalrep.Message) error {
 func (a *applier) missed(t *target, kind byte) {
 	table, what := t.table, "relation"
 	if table.Partition != nil && t.unique {
-		var key []*desc.Column
-		for _, place := range t.key {
-			key = append(key, t.columns[place])
-		}
+		key := sliceutil.Map(t.key, func(place int) *desc.Column { return t.columns[place] })
 		if leaf := a.session.PartitionOf(a.catalog, table, key); leaf != nil {
 			table, what = leaf, "relation's partition"
 		}

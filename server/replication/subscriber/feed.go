@@ -70,8 +70,7 @@ func (f *feed) begin(ctx context.Context, command string) error {
 			return err
 		}
 		_, err := f.receive()
-		var refusal *pgconn.PgError
-		if !errors.As(err, &refusal) || refusal.Code != string(pgerr.ObjectInUse) || attempt == slotAttempts {
+		if refusal, ok := errors.AsType[*pgconn.PgError](err); !ok || refusal.Code != string(pgerr.ObjectInUse) || attempt == slotAttempts {
 			return err
 		}
 		if _, lost := f.in.Receive(); lost != nil || clock.Sleep(ctx, clock.Wall{}, slotDelay) != nil { // after ReadyForQuery

@@ -14,6 +14,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/kv"
 	"datapunk/server/replication/sender"
@@ -86,10 +87,7 @@ func (p *Publisher) Missing(ctx context.Context, publications []string) (missing
 	if err != nil {
 		return nil, remote(ctx, pgerr.ConnectionFailure, err, "could not receive list of publications from the publisher")
 	}
-	for _, row := range rows {
-		missing = append(missing, string(row[0]))
-	}
-	return missing, nil
+	return sliceutil.Map(rows, func(row [][]byte) string { return string(row[0]) }), nil
 }
 
 // Name is a table's qualified name, which is the same on both servers.

@@ -25,6 +25,7 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/server/pgwire/client"
 	"datapunk/types"
@@ -185,13 +186,10 @@ func (all *Workers) Halt(ctx context.Context, s *desc.Subscription) error {
 }
 
 // List returns the status of each subscription that has had a worker.
-func (all *Workers) List() (list []Status) {
+func (all *Workers) List() []Status {
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	for _, oid := range slices.Sorted(maps.Keys(all.workers)) {
-		list = append(list, all.workers[oid].status)
-	}
-	return list
+	return sliceutil.Map(slices.Sorted(maps.Keys(all.workers)), func(oid types.OID) Status { return all.workers[oid].status })
 }
 
 // Begun reports whether a copy of a table has begun since the node started.

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/server/replication/logicalrep"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -72,10 +73,7 @@ func (t *target) resolve(c catalog.Snapshot) (err error) {
 	} else if t.table == nil {
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "logical replication target relation \"%s\" does not exist", t.name)
 	}
-	var names []string
-	for _, column := range t.remote.Columns {
-		names = append(names, column.Name)
-	}
+	names := sliceutil.Map(t.remote.Columns, func(column logicalrep.Column) string { return column.Name })
 	if t.columns, err = localColumns(t.table, t.name, names); err != nil {
 		return err
 	}

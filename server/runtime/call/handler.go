@@ -6,6 +6,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/ext/language"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -127,10 +128,7 @@ func (s *Stack) handlerRows(caller Caller, c *function.Call, args []*vector.Vect
 	if err != nil {
 		return nil, err
 	}
-	var columns []*types.Type
-	for _, f := range call.Columns {
-		columns = append(columns, f.Type)
-	}
+	columns := sliceutil.Map(call.Columns, func(f types.Field) *types.Type { return f.Type })
 	kept, first := caller.Space().NewRows(spill.Kept, columns), []int32{0}
 	caller.AtEnd(c, kept.Close)
 	call.Emit = func(row []*vector.Vector) error {

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/stack"
 	"datapunk/sql/bind"
@@ -65,10 +66,7 @@ func (n *Checker) Check(t *types.Type, v *vector.Vector, sel []int32, skipNotVal
 		if d, err = n.compile(snapshot, t); err != nil {
 			return err
 		}
-		if n.domains == nil {
-			n.domains = map[types.OID]*compiled{}
-		}
-		n.domains[t.OID] = d
+		maputil.Put(&n.domains, t.OID, d)
 	}
 	var failed *vector.RowError
 	fail := func(row int32, code pgerr.Code, check, format string, args ...any) {

@@ -18,6 +18,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/s3"
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 	"datapunk/server/command/copydata"
 	"datapunk/server/extension/exthost"
 	"datapunk/server/runtime/serverfile"
@@ -150,9 +151,7 @@ func Open(env *Env, interrupt func() error, x *expr.FileRows, values []*vector.V
 		return nil, err
 	}
 	r := format.Request{Options: format.Options{}, Values: env.Format(), Found: x.Found, Interrupt: interrupt, Exact: true}
-	for _, c := range x.Columns {
-		r.Columns = append(r.Columns, format.Column{Name: c.Name, Type: c.Type, Mod: c.Mod})
-	}
+	r.Columns = sliceutil.Map(x.Columns, func(c types.Field) format.Column { return format.Column{Name: c.Name, Type: c.Type, Mod: c.Mod} })
 	for i, name := range x.Options {
 		v := values[i+1]
 		if v.Null(0) {

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -58,12 +59,7 @@ func (c claims) without(removed span) (out claims) {
 
 // overlapping returns the first span that overlaps another.
 func (c claims) overlapping(other span) (span, bool) {
-	for _, s := range c {
-		if s.first <= other.last && other.first <= s.last {
-			return s, true
-		}
-	}
-	return span{}, false
+	return sliceutil.Find(c, func(s span) bool { return s.first <= other.last && other.first <= s.last })
 }
 
 func (c claims) covers(other span) bool {

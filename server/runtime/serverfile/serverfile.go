@@ -19,6 +19,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/platform"
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/sql/introspect"
 	"datapunk/sql/stmtenv"
@@ -184,10 +185,7 @@ func (f Access) Logs() ([]function.File, error) {
 	if err != nil {
 		return nil, Error(err, "could not open directory \"%s\"", name)
 	}
-	var list []string
-	for _, e := range entries {
-		list = append(list, e.Name())
-	}
+	list := sliceutil.Map(entries, os.DirEntry.Name)
 	return plainFiles(directory, list)
 }
 

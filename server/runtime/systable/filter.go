@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/visible"
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/conceal"
 	"datapunk/sql/listing"
@@ -27,13 +28,8 @@ type catalogFilter struct {
 }
 
 // filters returns what hides rows of a system catalog.
-func (t Tables) filters(rel *desc.Relation) (list []*catalogFilter) {
-	for _, f := range []*catalogFilter{t.privilegeFilter(rel), t.listingFilter(rel)} {
-		if f != nil {
-			list = append(list, f)
-		}
-	}
-	return list
+func (t Tables) filters(rel *desc.Relation) []*catalogFilter {
+	return sliceutil.Filter([]*catalogFilter{t.privilegeFilter(rel), t.listingFilter(rel)}, func(f *catalogFilter) bool { return f != nil })
 }
 
 // listingFilter returns what hides the internal schemas from a user's query that excludes the system schemas; or nil.

@@ -4,6 +4,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 	"datapunk/server/backup"
 	"datapunk/server/command/admin"
 	"datapunk/server/command/notify"
@@ -45,11 +46,7 @@ func (x Functions) List(env *Env, source string, arg any) ([][]any, error) {
 	case "pg_stat_get_progress_info":
 		return x.Stats.Progress(arg.(string))
 	case "pg_stat_get_backend_idset":
-		var list [][]any
-		for _, b := range env.Backends() {
-			list = append(list, []any{b.PID})
-		}
-		return list, nil
+		return sliceutil.Map(env.Backends(), func(b *stats.Backend) []any { return []any{b.PID} }), nil
 	case "pg_lock_status":
 		return x.Stats.Locks()
 	case "pg_partition_tree", "pg_partition_ancestors":
@@ -61,11 +58,7 @@ func (x Functions) List(env *Env, source string, arg any) ([][]any, error) {
 		if source == "pg_partition_tree" {
 			return introspect.PartitionTree(snapshot, oid), nil
 		}
-		var list [][]any
-		for _, oid := range introspect.PartitionAncestors(snapshot, oid) {
-			list = append(list, []any{oid})
-		}
-		return list, nil
+		return sliceutil.Map(introspect.PartitionAncestors(snapshot, oid), func(oid types.OID) []any { return []any{oid} }), nil
 	case "pg_get_replication_slot_times":
 		return env.Replication.SlotTimes(), nil
 	case "pg_stat_get_io":
@@ -85,11 +78,7 @@ func (x Functions) List(env *Env, source string, arg any) ([][]any, error) {
 		}
 		return list, nil
 	case "pg_listening_channels":
-		var list [][]any
-		for _, name := range x.Notify.Channels() {
-			list = append(list, []any{name})
-		}
-		return list, nil
+		return sliceutil.Map(x.Notify.Channels(), func(name string) []any { return []any{name} }), nil
 	case "show_all_settings":
 		return env.Settings.Rows(), nil
 	case "show_all_file_settings":

@@ -20,6 +20,7 @@ import (
 	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/builtin/fulltext"
 	"datapunk/sql/function"
 	"datapunk/sql/introspect"
@@ -90,10 +91,7 @@ func (f Loader) Dictionary(oid types.OID) (*analyze.Dictionary, error) {
 }
 
 func (f Loader) make(of *desc.SearchDictionary) (*analyze.Dictionary, error) {
-	var options []analyze.Option
-	for _, o := range of.Options {
-		options = append(options, analyze.Option{Name: o.Name, Value: o.Value})
-	}
+	options := sliceutil.Map(of.Options, func(o desc.SearchOption) analyze.Option { return analyze.Option{Name: o.Name, Value: o.Value} })
 	snapshot, err := f.env.Catalog()
 	if err != nil {
 		return nil, err

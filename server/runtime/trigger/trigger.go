@@ -10,6 +10,7 @@ import (
 	"datapunk/executor/procedure"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/server/runtime/call"
 	"datapunk/server/runtime/textsearch"
 	"datapunk/sql/function"
@@ -110,9 +111,7 @@ func fireKernel(env *Env, fn *function.Func, f *op.Firing) ([]*vector.Vector, er
 		}
 		firing.Columns = append(firing.Columns, name)
 	}
-	for _, n := range f.Columns {
-		firing.Set = append(firing.Set, int(n)-1)
-	}
+	firing.Set = sliceutil.Map(f.Columns, func(n int16) int { return int(n) - 1 })
 	return env.Calls.FireKernel(fn, &env.Eval, firing)
 }
 

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/server/auth/login"
 	"datapunk/server/monitor/stats"
@@ -44,12 +45,7 @@ func (a Signals) find(pid int32) *stats.Backend {
 	if b := a.env.BackendOf(pid); b != nil {
 		return b
 	}
-	for _, b := range a.env.ClusterBackends() {
-		if b.PID == pid {
-			return b
-		}
-	}
-	return nil
+	return sliceutil.First(a.env.ClusterBackends(), func(b *stats.Backend) bool { return b.PID == pid })
 }
 
 // target finds a session that the user may end, or its statement; nil and a warning if there is none.

@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -42,12 +43,7 @@ func ParamIndependent(p *plan.Plan) bool {
 		case *plan.SystemScan, *plan.FunctionScan, *plan.FileScan, *plan.ForeignScan, *plan.CTEScan, *plan.Limit:
 			return false
 		}
-		for _, in := range n.Inputs() {
-			if !same(in) {
-				return false
-			}
-		}
-		return true
+		return sliceutil.All(n.Inputs(), same)
 	}
 	return same(p.Root) || p.Command == logical.Select && plannedRemotely(p.Root)
 }

@@ -3,6 +3,7 @@ package result
 import (
 	"datapunk/executor/spill"
 	"datapunk/internal/budget"
+	"datapunk/internal/sliceutil"
 	"datapunk/server/pgwire/client"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -18,10 +19,7 @@ type Buffer struct {
 
 func (k *Buffer) Columns(cols []client.Column) error {
 	k.Header = cols
-	var list []*types.Type
-	for _, c := range cols {
-		list = append(list, c.Type)
-	}
+	list := sliceutil.Map(cols, func(c client.Column) *types.Type { return c.Type })
 	k.Rows = vector.NewBatch(list, 0)
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/maputil"
 	"datapunk/kv"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -174,10 +175,7 @@ func (a *analyzer) addTable(ref *logical.TableRef) {
 		case ref.Relation.Partition == nil:
 			a.tables = append(a.tables, kv.StorageID(r.Storage))
 		default:
-			if a.partitions == nil {
-				a.partitions = map[types.OID]kv.StorageID{}
-			}
-			a.partitions[r.OID] = kv.StorageID(r.Storage)
+			maputil.Put(&a.partitions, r.OID, kv.StorageID(r.Storage))
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"datapunk/catalog"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
@@ -66,10 +67,7 @@ func (x *Exports) add(pid int32, e exported) string {
 	defer x.mu.Unlock()
 	x.mu.last++
 	name := fmt.Sprintf("%08X-%08X-1", pid, x.mu.last)
-	if x.mu.list == nil {
-		x.mu.list = map[string]exported{}
-	}
-	x.mu.list[name] = e
+	maputil.Put(&x.mu.list, name, e)
 	return name
 }
 

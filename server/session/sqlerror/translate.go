@@ -31,12 +31,10 @@ type Env struct {
 
 // Translate turns what the engine raises into what a client sees.
 func Translate(ctx context.Context, env *Env, err error) error {
-	var row *vector.RowError
-	if errors.As(err, &row) {
+	if row, ok := errors.AsType[*vector.RowError](err); ok {
 		err = row.Err
 	}
-	var e *pgerr.Error
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*pgerr.Error](err); ok {
 		return Reword(env.Format().Level, e)
 	}
 	var deadlock *kv.DeadlockError
@@ -82,8 +80,7 @@ func Translate(ctx context.Context, env *Env, err error) error {
 		return env.CorruptionError(err)
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		if cause := context.Cause(ctx); cause != nil && cause != err {
-			var e *pgerr.Error
-			if errors.As(cause, &e) {
+			if e, ok := errors.AsType[*pgerr.Error](cause); ok {
 				return e
 			}
 		}

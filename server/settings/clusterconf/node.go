@@ -10,6 +10,7 @@ import (
 
 	"datapunk/internal/condlock"
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/server/auth/hba"
 	"datapunk/server/cluster/member"
@@ -111,10 +112,7 @@ func (n *Node) Reported() bool { return n.reported.Load() }
 
 // ComparedValues returns the node's values of Compared, separated by spaces.
 func (n *Node) ComparedValues() string {
-	values := make([]string, len(Compared))
-	for i, name := range Compared {
-		values[i] = n.Configuration.Setting(name)
-	}
+	values := sliceutil.Map(Compared, func(name string) string { return n.Configuration.Setting(name) })
 	return strings.Join(values, " ")
 }
 

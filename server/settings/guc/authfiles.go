@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/server/auth/hba"
 )
 
@@ -73,8 +74,5 @@ func (g *Values) AuthFileSources(setting string) (rows [][]any, err error) {
 	if setting != "hba_file" && setting != "ident_file" || !g.readsSettings() {
 		return nil, nil
 	}
-	for _, file := range hba.Sources(g.authFile(setting)) {
-		rows = append(rows, []any{file})
-	}
-	return rows, nil
+	return sliceutil.Map(hba.Sources(g.authFile(setting)), func(file string) []any { return []any{file} }), nil
 }

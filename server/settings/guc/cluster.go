@@ -1,6 +1,7 @@
 package guc
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -42,10 +43,7 @@ func (l *clusterLayer) over(local *generation) *generation {
 
 // local returns the settings without the cluster's.
 func (c *generation) local() *generation {
-	if c.below != nil {
-		return c.below
-	}
-	return c
+	return cmp.Or(c.below, c)
 }
 
 // LocalReport returns what this node's own configuration says about the cluster-wide settings. Each ALTER SYSTEM is

@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 )
 
 // Handover holds the settings of a session that moves to another node.
@@ -25,9 +26,7 @@ type movedMark struct {
 // Export returns the current state, with that of some savepoints.
 func (g *Values) Export(savepoints []Mark) Handover {
 	h := Handover{Initial: g.initial, Sources: g.sources, Explicit: g.explicit, Before: g.before, Toggled: g.toggled, Implicit: g.implicit}
-	for _, m := range append(savepoints, g.Mark()) {
-		h.Marks = append(h.Marks, movedMark{m.values, m.locals, m.toggled})
-	}
+	h.Marks = sliceutil.Map(append(savepoints, g.Mark()), func(m Mark) movedMark { return movedMark{m.values, m.locals, m.toggled} })
 	return h
 }
 
@@ -49,10 +48,7 @@ func (g *Values) Import(h Handover) []Mark {
 		}
 		return values
 	}
-	var marks []Mark
-	for _, m := range h.Marks {
-		marks = append(marks, Mark{values: merge(m.Values), locals: m.Locals, toggled: m.Toggled})
-	}
+	marks := sliceutil.Map(h.Marks, func(m movedMark) Mark { return Mark{values: merge(m.Values), locals: m.Locals, toggled: m.Toggled} })
 	g.initial = merge(h.Initial)
 	g.Restore(marks[last])
 	g.sources, g.explicit, g.before, g.toggled, g.implicit = h.Sources, h.Explicit, h.Before, h.Toggled, h.Implicit

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/net/idna"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // maxDomains bounds the State, which every node reads often.
@@ -28,9 +29,7 @@ func ParseDomains(text string) (names []string, err error) {
 			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "invalid entry \"%s\" in datapunk.acme_domains", word).
 				WithHint("An entry is a host name, without a wildcard or port.")
 		}
-		if !slices.Contains(names, name) {
-			names = append(names, name)
-		}
+		names = sliceutil.AppendUnique(names, name)
 	}
 	if len(names) > maxDomains {
 		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "datapunk.acme_domains can have at most %d names", maxDomains)

@@ -22,6 +22,7 @@ import (
 	"golang.org/x/crypto/acme"
 
 	"datapunk/internal/clock"
+	"datapunk/internal/maputil"
 )
 
 // Protocol is the ALPN name of a validation, which a listener has to offer.
@@ -180,10 +181,7 @@ func (m *Manager) Renew(ctx context.Context, config Config, store Store, c clock
 		if next.at = c.Now().Add(next.delay); err == nil && stored == nil {
 			next.at, next.delay = c.Now().Add(pauseAfter(pair)), 0
 		}
-		if m.retries == nil {
-			m.retries = map[string]retry{}
-		}
-		m.retries[name] = next
+		maputil.Put(&m.retries, name, next)
 	}
 }
 

@@ -93,8 +93,7 @@ func (o aggregateOptions) text(name string) *string {
 	if o[name] == nil {
 		return nil
 	}
-	text := optionText(o[name])
-	return &text
+	return new(optionText(o[name]))
 }
 
 // modify parses FINALFUNC_MODIFY.

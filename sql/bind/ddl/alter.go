@@ -4,13 +4,14 @@ import (
 	"slices"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // alterTarget finds the relation of an ALTER; missing is set if IF EXISTS skips it.
@@ -125,10 +126,7 @@ func withoutExprPosition(c *pg.AlterTableCmd, err error) error {
 // orderActions returns the actions in the order of execution. Columns that a USING expression reads are dropped after it has
 // run.
 func orderActions(nodes []*pg.Node, read []string) []*pg.AlterTableCmd {
-	cmds := make([]*pg.AlterTableCmd, len(nodes))
-	for i, n := range nodes {
-		cmds[i] = n.GetAlterTableCmd()
-	}
+	cmds := sliceutil.Map(nodes, (*pg.Node).GetAlterTableCmd)
 	turn := func(c *pg.AlterTableCmd) int {
 		if c.Subtype == pg.AlterTableType_AT_DropColumn && slices.Contains(read, c.Name) {
 			return 2*retypingPass + 1

@@ -4,15 +4,16 @@ import (
 	"slices"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
@@ -352,11 +353,7 @@ func (b *Binder) compression(t *types.Type, name string) (byte, error) {
 
 // parameterNames returns the names in RESET.
 func parameterNames(c *pg.AlterTableCmd) []string {
-	var out []string
-	for _, d := range c.Def.GetList().Items {
-		out = append(out, d.GetDefElem().Defname)
-	}
-	return out
+	return sliceutil.Map(c.Def.GetList().Items, func(d *pg.Node) string { return d.GetDefElem().Defname })
 }
 
 func statisticsTarget(c *pg.AlterTableCmd) *int16 {

@@ -3,13 +3,14 @@ package ddl
 import (
 	"strconv"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 func (t *alteration) identity(c *pg.AlterTableCmd, n int16, col *desc.Column) ([]logical.Action, error) {
@@ -101,10 +102,7 @@ func (t *alteration) sequence(n int16, col *desc.Column) *desc.SequenceDef {
 }
 
 func (t *alteration) number(n int16, def *desc.SequenceDef) {
-	if t.numbering == nil {
-		t.numbering = map[int16]*desc.SequenceDef{}
-	}
-	t.numbering[n] = def
+	maputil.Put(&t.numbering, n, def)
 }
 
 // retyped returns an identity column's sequence, changed to the column's new type.

@@ -1,13 +1,15 @@
 package ddl
 
 import (
+	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // CreateAs binds the new table of CREATE TABLE AS or SELECT INTO, which has the columns of the query.
@@ -87,10 +89,8 @@ func (b *Binder) CreateAs(n *pg.CreateTableAsStmt) (*logical.CreateTable, error)
 
 // materializable rejects queries that a materialized view cannot have.
 func (b *Binder) materializable(query *logical.Query, into *pg.IntoClause) error {
-	for _, c := range query.CTEs {
-		if c.Changes {
-			return pgerr.New(pgerr.FeatureNotSupported, "materialized views must not use data-modifying statements in WITH")
-		}
+	if slices.ContainsFunc(query.CTEs, func(c *logical.CTE) bool { return c.Changes }) {
+		return pgerr.New(pgerr.FeatureNotSupported, "materialized views must not use data-modifying statements in WITH")
 	}
 	for _, u := range query.Uses {
 		if r := b.Catalog.Relation(u.Relation); r != nil && r.Persistence == desc.Temp {

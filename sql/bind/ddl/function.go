@@ -5,17 +5,18 @@ import (
 	"strconv"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/sql/routine"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // createFunction binds CREATE [OR REPLACE] FUNCTION and PROCEDURE.
@@ -228,10 +229,7 @@ func (b *Binder) checkPolymorphicResult(f *desc.Function) error {
 			family = slices.DeleteFunc(slices.Clone(family), func(t *types.Type) bool { return !slices.Contains(ranges, t) })
 		}
 		if !slices.ContainsFunc(args, func(a *types.Type) bool { return slices.Contains(family, a) }) {
-			var list []string
-			for _, a := range family {
-				list = append(list, a.Name)
-			}
+			list := sliceutil.Map(family, func(a *types.Type) string { return a.Name })
 			one := "at least one input of type " + strings.Join(list[:len(list)-1], ", ")
 			if len(list) > 2 {
 				one += ","
@@ -513,10 +511,7 @@ var routineKinds = map[pg.ObjectType][]function.Kind{pg.ObjectType_OBJECT_FUNCTI
 
 // signature returns a function's name with its argument types.
 func (b *Binder) signature(f *function.Func) string {
-	args := make([]string, len(f.Args))
-	for i, t := range f.Args {
-		args[i] = b.FormatType(t)
-	}
+	args := sliceutil.Map(f.Args, func(t *types.Type) string { return b.FormatType(t) })
 	return f.Name + "(" + strings.Join(args, ", ") + ")"
 }
 

@@ -6,11 +6,14 @@ import (
 	"strconv"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -18,8 +21,6 @@ import (
 	"datapunk/sql/routine"
 	"datapunk/types"
 	"datapunk/types/format"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // privileges are the keywords of GRANT.
@@ -136,10 +137,8 @@ var defaultPrivilegeClasses = map[pg.ObjectType]privilegeClass{
 func (b *Binder) alterDefaultPrivileges(n *pg.AlterDefaultPrivilegesStmt) (logical.Utility, error) {
 	g := &logical.DefaultGrants{Roles: []types.OID{b.User}}
 	class := defaultPrivilegeClasses[n.Action.Objtype]
-	for _, p := range n.Action.Privileges {
-		if len(p.GetAccessPriv().Cols) > 0 {
-			return nil, pgerr.New(pgerr.InvalidGrantOperation, "default privileges cannot be set for columns")
-		}
+	if slices.ContainsFunc(n.Action.Privileges, func(p *pg.Node) bool { return len(p.GetAccessPriv().Cols) > 0 }) {
+		return nil, pgerr.New(pgerr.InvalidGrantOperation, "default privileges cannot be set for columns")
 	}
 	if err := b.grantPrivileges(&g.Grant, n.Action, class); err != nil {
 		return nil, err
@@ -446,9 +445,5 @@ func (b *Binder) relationsIn(schema types.OID, sequences bool) []desc.ID {
 		return 0
 	}
 	slices.SortStableFunc(list, func(a, b *desc.Relation) int { return cmp.Compare(rank(a), rank(b)) })
-	ids := make([]desc.ID, len(list))
-	for i, r := range list {
-		ids[i] = r.ID()
-	}
-	return ids
+	return sliceutil.Map(list, (*desc.Relation).ID)
 }

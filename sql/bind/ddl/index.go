@@ -5,12 +5,15 @@ import (
 	"slices"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -19,8 +22,6 @@ import (
 	"datapunk/types/collate"
 	"datapunk/types/keycodec"
 	"datapunk/types/term"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // tableMethod rejects the access methods that tables cannot have, all but heap.
@@ -182,10 +183,7 @@ func (b *Binder) newIndex(n *pg.IndexStmt, rel *desc.Relation, s *bind.TableScop
 			return nil, pgerr.Newf(pgerr.FeatureNotSupported, "access method \"%s\" does not support expressions", n.AccessMethod)
 		}
 	}
-	var include []string
-	for _, p := range n.IndexIncludingParams {
-		include = append(include, p.GetIndexElem().Name)
-	}
+	include := sliceutil.Map(n.IndexIncludingParams, func(p *pg.Node) string { return p.GetIndexElem().Name })
 	return x, b.includeAndPredicate(s, &x.Def, include, exprs.where)
 }
 
@@ -357,10 +355,7 @@ func (b *Binder) includeAndPredicate(s *bind.TableScope, def *desc.IndexDef, inc
 
 // exclusion binds an EXCLUDE constraint: an index, and an operator for each key. No two rows may satisfy all the operators.
 func (b *Binder) exclusion(s *bind.TableScope, k *pg.Constraint, c *logical.Constraint) error {
-	keys := make([]*pg.Node, len(k.Exclusions))
-	for i, n := range k.Exclusions {
-		keys[i] = n.GetList().Items[0]
-	}
+	keys := sliceutil.Map(k.Exclusions, func(n *pg.Node) *pg.Node { return n.GetList().Items[0] })
 	exprs, err := b.indexExprs(s, keys, k.WhereClause)
 	if err != nil {
 		return err

@@ -4,15 +4,17 @@ import (
 	"cmp"
 	"slices"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/catalog/token"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/sql/logical"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // The INCLUDING options of LIKE, with the grammar's bits. Names, types and NOT NULL are always copied.
@@ -110,10 +112,7 @@ func (b *Binder) like(t *logical.CreateTable, n *pg.TableLikeClause, inherited [
 			c.Compression = old.Compression
 		}
 		if text, ok := comments[desc.ID{Class: desc.ClassRelation, OID: rel.OID, Sub: int16(i + 1)}]; ok {
-			if t.Comments == nil {
-				t.Comments = map[int]string{}
-			}
-			t.Comments[int(moved[int16(i+1)])-1] = text
+			maputil.Put(&t.Comments, int(moved[int16(i+1)])-1, text)
 		}
 		if at >= 0 {
 			own := t.Columns[at]
@@ -185,9 +184,7 @@ func (b *Binder) likeIndexes(t *logical.CreateTable, rel *desc.Relation, moved m
 					c.Columns = append(c.Columns, rel.Columns[n-1].Name)
 				}
 			}
-			for _, n := range index.Index.Include {
-				c.Include = append(c.Include, rel.Columns[n-1].Name)
-			}
+			c.Include = sliceutil.Map(index.Index.Include, func(n int16) string { return rel.Columns[n-1].Name })
 			t.Constraints = append(t.Constraints, c)
 			continue
 		}
@@ -195,9 +192,7 @@ func (b *Binder) likeIndexes(t *logical.CreateTable, rel *desc.Relation, moved m
 		if u.Primary {
 			c.Kind = 'p'
 		}
-		for _, n := range u.Columns {
-			c.Columns = append(c.Columns, rel.Columns[n-1].Name)
-		}
+		c.Columns = sliceutil.Map(u.Columns, func(n int16) string { return rel.Columns[n-1].Name })
 		if x := b.Catalog.Relation(u.Index); x != nil {
 			c.NullsEqual, c.Options, c.Space = x.Index.NullsEqual, x.Options, x.Space
 			for _, n := range x.Index.Include {

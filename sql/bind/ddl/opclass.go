@@ -1,8 +1,11 @@
 package ddl
 
 import (
+	"cmp"
 	"slices"
 	"strings"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
@@ -12,8 +15,6 @@ import (
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 func (b *Binder) createOperatorClass(n *pg.CreateOpClassStmt) (logical.Utility, error) {
@@ -217,9 +218,7 @@ func numbered(method string, n *pg.CreateOpClassItem) error {
 	} else if m != nil {
 		limit = int32(m.Strategies)
 	}
-	if limit == 0 {
-		limit = most
-	}
+	limit = cmp.Or(limit, most)
 	if n.Number <= 0 || n.Number > limit {
 		return invalidObject("invalid %s number %d, must be between 1 and %d", what, n.Number, limit)
 	}

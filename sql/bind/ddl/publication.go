@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -181,9 +182,7 @@ func (b *Binder) published(list []*pg.Node, p *desc.Publication, how byte) (tabl
 			return nil, nil, pgerr.Newf(pgerr.InvalidParameterValue, "cannot add schema \"%s\" to publication", schema.Name).
 				WithDetail("This operation is not supported for %s schemas.", kind)
 		}
-		if !slices.Contains(schemas, oid) {
-			schemas = append(schemas, oid)
-		}
+		schemas = sliceutil.AppendUnique(schemas, oid)
 	}
 	for _, o := range list {
 		n := o.GetPublicationObjSpec().Pubtable

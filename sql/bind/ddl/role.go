@@ -3,16 +3,17 @@ package ddl
 import (
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/format"
 	"datapunk/types/vector"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // roleOptions are the options of CREATE and ALTER ROLE.
@@ -148,10 +149,7 @@ func SettingValue(n *pg.VariableSetStmt) string {
 
 // zoneInterval returns the value of SET TIME ZONE INTERVAL '…' HOUR TO MINUTE.
 func zoneInterval(t *pg.TypeCast) string {
-	var mods []string
-	for _, m := range t.TypeName.Typmods {
-		mods = append(mods, parser.ConstText(m))
-	}
+	mods := sliceutil.Map(t.TypeName.Typmods, parser.ConstText)
 	text := parser.ConstText(t.Arg)
 	mod, err := int32(-1), error(nil)
 	if len(mods) > 0 {

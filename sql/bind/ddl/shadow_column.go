@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -46,10 +47,7 @@ func (b *Binder) indexUsesDropped(rel *desc.Relation, oid types.OID) bool {
 }
 
 func statisticsUseDropped(rel *desc.Relation, o *desc.StatisticsObject) bool {
-	var exprs []string
-	for _, e := range o.Exprs {
-		exprs = append(exprs, e.Expr)
-	}
+	exprs := sliceutil.Map(o.Exprs, func(e desc.StatisticsExpr) string { return e.Expr })
 	return usesDropped(rel, o.Columns, exprs...)
 }
 

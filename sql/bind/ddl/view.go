@@ -4,15 +4,16 @@ import (
 	"slices"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // createView binds CREATE [OR REPLACE] VIEW.
@@ -25,10 +26,8 @@ func (b *Binder) createView(n *pg.ViewStmt) (logical.Utility, error) {
 	if query.Command != logical.Select && query.Command != logical.Values {
 		return nil, pgerr.New(pgerr.FeatureNotSupported, "views must not contain data-modifying statements in WITH")
 	}
-	for _, c := range query.CTEs {
-		if c.Changes {
-			return nil, pgerr.New(pgerr.FeatureNotSupported, "views must not contain data-modifying statements in WITH")
-		}
+	if slices.ContainsFunc(query.CTEs, func(c *logical.CTE) bool { return c.Changes }) {
+		return nil, pgerr.New(pgerr.FeatureNotSupported, "views must not contain data-modifying statements in WITH")
 	}
 	v := &logical.CreateView{Name: n.View.Relname, Replace: n.Replace}
 	for _, o := range n.Options {
@@ -49,10 +48,7 @@ func (b *Binder) createView(n *pg.ViewStmt) (logical.Utility, error) {
 	if len(aliases) > len(visible) {
 		return nil, pgerr.New(pgerr.SyntaxError, "CREATE VIEW specifies more column names than columns")
 	}
-	columns := make([]string, len(visible))
-	for i, t := range visible {
-		columns[i] = t.Name
-	}
+	columns := sliceutil.Map(visible, func(t logical.Target) string { return t.Name })
 	copy(columns, aliases)
 	for i, name := range columns {
 		if slices.Contains(columns[i+1:], name) {

@@ -1,6 +1,7 @@
 package array
 
 import (
+	"slices"
 	"strconv"
 
 	"datapunk/internal/pgerr"
@@ -74,10 +75,8 @@ func integers(v *vector.Vector, i int, what string) ([]int32, error) {
 }
 
 func fill(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-	for _, v := range args[1:] {
-		if v.Null(i) {
-			return pgerr.New(pgerr.NullValueNotAllowed, "dimension array or low bound array cannot be null")
-		}
+	if slices.ContainsFunc(args[1:], func(v *vector.Vector) bool { return v.Null(i) }) {
+		return pgerr.New(pgerr.NullValueNotAllowed, "dimension array or low bound array cannot be null")
 	}
 	lengths, err := integers(args[1], i, "Dimension")
 	if err != nil {

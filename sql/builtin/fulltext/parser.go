@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/index/fulltext/analyze"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -84,10 +85,7 @@ func lexemeArray(lexemes []analyze.Lexeme, known bool) []byte {
 	if !known {
 		return nil
 	}
-	var list []string
-	for _, l := range lexemes {
-		list = append(list, l.Word)
-	}
+	list := sliceutil.Map(lexemes, func(l analyze.Lexeme) string { return l.Word })
 	return array.OfTexts(list)
 }
 

@@ -2,6 +2,7 @@ package geometry
 
 import (
 	"math"
+	"slices"
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
@@ -59,10 +60,8 @@ func paths(t function.Table) {
 		if a.Closed {
 			return c.Inside(p, a.Points)
 		}
-		for _, s := range a.Segments() {
-			if c.OnSegment(p, s) {
-				return true
-			}
+		if slices.ContainsFunc(a.Segments(), func(s geometry.Lseg) bool { return c.OnSegment(p, s) }) {
+			return true
 		}
 		return false
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -231,12 +232,8 @@ func shape(c *function.Call, fields []types.Field) ([]types.Field, error) {
 			return fields, nil
 		}
 		var have, want []*types.Type
-		for _, f := range fields {
-			have = append(have, f.Type)
-		}
-		for _, f := range c.Columns {
-			want = append(want, f.Type)
-		}
+		have = sliceutil.Map(fields, func(f types.Field) *types.Type { return f.Type })
+		want = sliceutil.Map(c.Columns, func(f types.Field) *types.Type { return f.Type })
 		if err := function.MatchRow(have, want); err != nil {
 			return nil, err
 		}
@@ -358,10 +355,8 @@ func recordset(name string, at int) function.Impl {
 		case tree.Kind != jsonb.Array:
 			return nil, invalid("cannot call " + name + " on a scalar")
 		}
-		for _, child := range tree.Children {
-			if child.Kind != jsonb.Object {
-				return nil, invalid("argument of " + name + " must be an array of objects")
-			}
+		if slices.ContainsFunc(tree.Children, func(child *jsonb.Tree) bool { return child.Kind != jsonb.Object }) {
+			return nil, invalid("argument of " + name + " must be an array of objects")
 		}
 		columns := make([]*types.Type, len(fields))
 		for k, field := range fields {

@@ -1,6 +1,8 @@
 package loop
 
 import (
+	"slices"
+
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types/array"
@@ -15,10 +17,8 @@ func Put[T any](v *vector.Vector, i int, value T) { vector.Of[T](v)[i] = value }
 
 // AnyNull reports whether any argument is null in row i.
 func AnyNull(args []*vector.Vector, i int) bool {
-	for _, a := range args {
-		if a.Null(i) {
-			return true
-		}
+	if slices.ContainsFunc(args, func(a *vector.Vector) bool { return a.Null(i) }) {
+		return true
 	}
 	return false
 }

@@ -2,6 +2,7 @@ package math
 
 import (
 	"math"
+	"slices"
 
 	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
@@ -67,10 +68,8 @@ func floatOrder[A, B float](_ *function.Call, a *vector.Vector, i int, b *vector
 // checked reports an overflow: an infinite result of finite operands.
 func checked(r float64, operands ...float64) (float64, error) {
 	if math.IsInf(r, 0) {
-		for _, o := range operands {
-			if math.IsInf(o, 0) {
-				return r, nil
-			}
+		if slices.ContainsFunc(operands, func(o float64) bool { return math.IsInf(o, 0) }) {
+			return r, nil
 		}
 		return 0, loop.Overflow()
 	}

@@ -3,6 +3,7 @@ package system
 import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -55,10 +56,7 @@ func files(t function.Table) {
 		if len(args) == 1 || !loop.At[bool](args[2], 0) {
 			names = names[2:]
 		}
-		var out [][]any
-		for _, name := range names {
-			out = append(out, []any{name})
-		}
+		out := sliceutil.Map(names, func(name string) []any { return []any{name} })
 		return rows(c, out), nil
 	}}
 	t["pg_ls_dir"], t["pg_ls_dir_1arg"] = list, list
@@ -88,10 +86,7 @@ func files(t function.Table) {
 			space = oid(args[0], 0)
 		}
 		list, err := c.Env.Files.Temporary(space)
-		var out [][]any
-		for _, f := range list {
-			out = append(out, []any{f.Name, f.Size, f.Modified})
-		}
+		out := sliceutil.Map(list, func(f function.File) []any { return []any{f.Name, f.Size, f.Modified} })
 		return rows(c, out), err
 	}}
 	t["pg_ls_tmpdir_noargs"], t["pg_ls_tmpdir_1arg"] = temporary, temporary

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types/vector"
@@ -48,9 +49,6 @@ func currentLog(c *function.Call, args []*vector.Vector, i int, out *vector.Vect
 // listLogs lists the files in log_directory.
 func listLogs(c *function.Call, _ []*vector.Vector) (function.Rows, error) {
 	list, err := c.Env.Files.Logs()
-	var out [][]any
-	for _, f := range list {
-		out = append(out, []any{f.Name, f.Size, f.Modified})
-	}
+	out := sliceutil.Map(list, func(f function.File) []any { return []any{f.Name, f.Size, f.Modified} })
 	return rows(c, out), err
 }

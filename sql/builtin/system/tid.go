@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"fmt"
 
 	"datapunk/internal/pgerr"
@@ -42,10 +43,7 @@ func present(c *function.Call, relation types.OID, tid int64) error {
 	if has, _, err := c.Env.Names.Has(c.Env.Names.CurrentUserOID(), "table", relation, 0, "SELECT"); err != nil {
 		return err
 	} else if !has {
-		what := map[string]string{"v": "view", "m": "materialized view", "S": "sequence"}[kind]
-		if what == "" {
-			what = "table"
-		}
+		what := cmp.Or(map[string]string{"v": "view", "m": "materialized view", "S": "sequence"}[kind], "table")
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for %s %s", what, name)
 	}
 	switch kind {

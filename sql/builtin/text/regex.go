@@ -109,8 +109,7 @@ func find(m *regex.Matcher, s string, from int, spans []int) (bool, error) {
 
 // rowError puts an error on its row, unless it ends the statement.
 func rowError(row int, err error) error {
-	var e interrupted
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[interrupted](err); ok {
 		return e.error
 	}
 	return &vector.RowError{Row: row, Err: err}

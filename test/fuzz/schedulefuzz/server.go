@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/internal/sliceutil"
 )
 
 // Transaction states of the protocol.
@@ -132,10 +134,7 @@ func (s *server) step(ctx context.Context, who int, st statement) (string, error
 
 // settle waits until a session's statement has ended or is blocked by another session.
 func (s *server) settle(ctx context.Context, c *session) (string, error) {
-	var pids []string
-	for _, other := range s.sessions {
-		pids = append(pids, fmt.Sprint(other.conn.PID()))
-	}
+	pids := sliceutil.Map(s.sessions, func(other *session) string { return fmt.Sprint(other.conn.PID()) })
 	blocked := fmt.Sprintf("SELECT pg_isolation_test_session_is_blocked(%d, '{%s}')", c.conn.PID(), strings.Join(pids, ","))
 	for {
 		select {
@@ -163,10 +162,7 @@ func (c *session) start(ctx context.Context, st statement) {
 		ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 		defer cancel()
 		r := c.execute(ctx, st)
-		var rows []string
-		for _, row := range r.Rows {
-			rows = append(rows, string(bytes.Join(row, []byte("|"))))
-		}
+		rows := sliceutil.Map(r.Rows, func(row [][]byte) string { return string(bytes.Join(row, []byte("|"))) })
 		slices.Sort(rows)
 		done <- outcome{fmt.Sprint(r.CommandTag, rows), r.Err}
 	}()
@@ -189,9 +185,6 @@ func (c *session) execute(ctx context.Context, st statement) *pgconn.Result {
 		}
 		c.prepared[st.sql] = name
 	}
-	var args [][]byte
-	for _, a := range st.args {
-		args = append(args, strconv.AppendInt(nil, int64(a), 10))
-	}
+	args := sliceutil.Map(st.args, func(a int) []byte { return strconv.AppendInt(nil, int64(a), 10) })
 	return c.conn.ExecPrepared(ctx, name, args, nil, nil).Read()
 }

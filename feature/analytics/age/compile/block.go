@@ -16,6 +16,7 @@ import (
 	"datapunk/feature/analytics/age/raise"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -198,11 +199,8 @@ func (b *Block) Select(columns ...string) string {
 }
 
 // Values returns the SQL of some variables.
-func Values(scope []Variable) (list []string) {
-	for _, v := range scope {
-		list = append(list, v.SQL)
-	}
-	return list
+func Values(scope []Variable) []string {
+	return sliceutil.Map(scope, func(v Variable) string { return v.SQL })
 }
 
 // Rebind returns variables that take their values from elsewhere.

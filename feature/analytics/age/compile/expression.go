@@ -10,6 +10,7 @@ import (
 	"datapunk/feature/analytics/age/cypher"
 	"datapunk/feature/analytics/age/raise"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types/safesql"
 )
 
@@ -53,11 +54,8 @@ func (b *Block) Value(e *cypher.Expr) string {
 	return b.checked(sql)
 }
 
-func (b *Block) values(args []*cypher.Expr) (list []string) {
-	for _, e := range args {
-		list = append(list, b.Value(e))
-	}
-	return list
+func (b *Block) values(args []*cypher.Expr) []string {
+	return sliceutil.Map(args, b.Value)
 }
 
 func (b *Block) condition(e *cypher.Expr) string {

@@ -1,6 +1,7 @@
 package compile
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,9 +41,7 @@ func OpenGraph(snapshot catalog.Snapshot, name string) *Graph {
 
 // Table returns the quoted name of a label's table.
 func (g *Graph) Table(label string) string {
-	if label == "" {
-		label = VertexRoot
-	}
+	label = cmp.Or(label, VertexRoot)
 	return ext.QuoteName(g.Name) + "." + ext.QuoteName(label)
 }
 

@@ -8,6 +8,7 @@ import (
 	"datapunk/feature/analytics/age/cypher"
 	"datapunk/feature/analytics/age/raise"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // matcher compiles the patterns of one clause, in which no edge may be used twice.
@@ -124,9 +125,7 @@ func (m *matcher) bound(e *cypher.Element, kind Kind) (Variable, bool) {
 
 func labelList(labels []string) string {
 	var names agtype.List
-	for _, l := range labels {
-		names = append(names, l)
-	}
+	names = sliceutil.Map(labels, func(l string) any { return l })
 	return constant(names)
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"datapunk/internal/sliceutil"
 )
 
 // foreignKey is a constraint, or is declared by a directive.
@@ -33,12 +35,7 @@ func (b *builder) foreignKeys() (keys []foreignKey) {
 
 // Table returns the table of a SQL name, or nil.
 func (s *Schema) Table(schema, name string) *Table {
-	for _, t := range s.Tables {
-		if t.Schema == schema && t.Name == name {
-			return t
-		}
-	}
-	return nil
+	return sliceutil.First(s.Tables, func(t *Table) bool { return t.Schema == schema && t.Name == name })
 }
 
 func every(columns []*Column, holds func(*Column) bool) bool {

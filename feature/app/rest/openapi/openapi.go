@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/feature/app/api"
 	"datapunk/feature/app/rest/schema"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/format"
 )
@@ -63,11 +64,8 @@ func reference(section, name string) object {
 	return object{"$ref": "#/" + section + "/" + url.PathEscape(strings.ReplaceAll(strings.ReplaceAll(name, "~", "~0"), "/", "~1"))}
 }
 
-func references(names ...string) (list []object) {
-	for _, name := range names {
-		list = append(list, reference("parameters", name))
-	}
-	return list
+func references(names ...string) []object {
+	return sliceutil.Map(names, func(name string) object { return reference("parameters", name) })
 }
 
 // operation takes its summary from the first line of a comment.
@@ -123,10 +121,7 @@ func property(t *types.Type) object {
 	case t.Rel != 0:
 		p["type"] = "object"
 	case len(t.Labels) > 0:
-		var labels []string
-		for _, l := range t.Labels {
-			labels = append(labels, l.Name)
-		}
+		labels := sliceutil.Map(t.Labels, func(l types.Label) string { return l.Name })
 		p["enum"] = labels
 	}
 	return p

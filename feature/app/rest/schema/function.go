@@ -9,6 +9,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/feature/app/api"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/format"
 )
@@ -145,10 +146,7 @@ func (s *Schema) noFunction(name string, arguments []string, bodyType string) er
 func (s *Schema) ambiguousCall(found []*Function) error {
 	var signatures []string
 	for _, f := range found {
-		var parameters []string
-		for _, p := range f.Parameters {
-			parameters = append(parameters, p.Name+" => "+format.TypeName(p.Type, -1))
-		}
+		parameters := sliceutil.Map(f.Parameters, func(p Parameter) string { return p.Name + " => " + format.TypeName(p.Type, -1) })
 		signatures = append(signatures, fmt.Sprintf("%s.%s(%s)", s.Name, f.Name, strings.Join(parameters, ", ")))
 	}
 	return api.Errorf(http.StatusMultipleChoices, "PGRST203", "Could not choose the best candidate function between: %s", strings.Join(signatures, ", ")).

@@ -9,6 +9,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/feature/app/api"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -104,12 +105,7 @@ func (t *Table) Relationship(target, hint string) (*Relationship, error) {
 	if f := t.Computed(target, nil); f != nil && f.Result != nil && f.Result.Relation != nil {
 		return &Relationship{Source: t, Target: f.Result, ToOne: !f.Set || f.Rows == 1, Function: f}, nil
 	}
-	var found []*Relationship
-	for _, r := range t.Relationships() {
-		if r.matches(target, hint) {
-			found = append(found, r)
-		}
-	}
+	found := sliceutil.Filter(t.Relationships(), func(r *Relationship) bool { return r.matches(target, hint) })
 	switch {
 	case len(found) == 1:
 		return found[0], nil
@@ -165,11 +161,8 @@ func (r *Relationship) describe() (hint, keys string) {
 }
 
 // Names returns the names of columns.
-func Names(columns []*Column) (names []string) {
-	for _, c := range columns {
-		names = append(names, c.Name)
-	}
-	return names
+func Names(columns []*Column) []string {
+	return sliceutil.Map(columns, func(c *Column) string { return c.Name })
 }
 
 func ambiguous(found []*Relationship, target string) error {

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/feature/app/api"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -81,12 +82,7 @@ func (s *Schema) origin(r *desc.Relation, number int16) desc.ColumnOrigin {
 
 // Column returns the column of a name, or nil.
 func (t *Table) Column(name string) *Column {
-	for _, c := range t.Columns {
-		if c.Name == name {
-			return c
-		}
-	}
-	return nil
+	return sliceutil.First(t.Columns, func(c *Column) bool { return c.Name == name })
 }
 
 // bases returns the tables whose columns t shows.

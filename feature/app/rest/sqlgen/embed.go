@@ -9,6 +9,7 @@ import (
 	"datapunk/feature/app/api"
 	"datapunk/feature/app/rest/schema"
 	"datapunk/feature/app/rest/syntax"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -45,12 +46,7 @@ func (j *join) sortKey(f syntax.Field) string {
 }
 
 func (q *query) joinOf(e *syntax.Embed) *join {
-	for _, j := range q.joins {
-		if j.embed == e {
-			return j
-		}
-	}
-	return nil
+	return sliceutil.First(q.joins, func(j *join) bool { return j.embed == e })
 }
 
 // related begins the query for the rows that belong to a row of q. It returns nil after an error.

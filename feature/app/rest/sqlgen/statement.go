@@ -7,6 +7,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/app/rest/schema"
 	"datapunk/feature/app/rest/syntax"
+	"datapunk/internal/sliceutil"
 )
 
 // source names the rows that a write or a call returns, and scalar the column of a function that returns no rows.
@@ -94,10 +95,7 @@ func (q *query) page() *query {
 
 // handled passes the rows to the aggregate of a media type.
 func (q *query) handled() *query {
-	var list []string
-	for _, o := range q.outputs {
-		list = append(list, o.sql+" AS "+ext.QuoteName(q.catalogName(o.key)))
-	}
+	list := sliceutil.Map(q.outputs, func(o output) string { return o.sql + " AS " + ext.QuoteName(q.catalogName(o.key)) })
 	outer := q.newQuery(nil, nil, "("+q.selecting(list)+")")
 	row := outer.name + ".*"
 	if !q.Handler.Parameters[0].Type.Polymorphic() {

@@ -175,8 +175,7 @@ func (c *Conn) Close() {
 // Error converts an error of pgconn, and returns others as they are.
 func Error(err error) *pgerr.Error {
 	if e, ok := errors.AsType[*pgerr.Error](err); ok {
-		copied := *e
-		return &copied
+		return new(*e)
 	}
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -65,10 +66,7 @@ func (c *column) rows() string {
 
 // each formats the names of some columns and joins the results.
 func (c *column) each(numbers []int16, format, separator string) string {
-	var list []string
-	for _, number := range numbers {
-		list = append(list, fmt.Sprintf(format, c.quoted(number)))
-	}
+	list := sliceutil.Map(numbers, func(number int16) string { return fmt.Sprintf(format, c.quoted(number)) })
 	return strings.Join(list, separator)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 const (
@@ -69,10 +70,7 @@ func (c *column) readPending(s ext.Session, key []int16, after []any, limit int)
 
 // fill embeds and stores rows. It halves a batch that fails until it has found the rows at fault, or what fits in the budget.
 func (w worker) fill(ctx context.Context, model *client, rows []pendingRow) error {
-	texts := make([]string, len(rows))
-	for i, row := range rows {
-		texts[i] = row.text
-	}
+	texts := sliceutil.Map(rows, func(row pendingRow) string { return row.text })
 	answers, err := model.answer(ctx, texts)
 	if err == nil {
 		return w.store(ctx, rows, answers)

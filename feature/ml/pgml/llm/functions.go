@@ -3,6 +3,7 @@ package llm
 import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
@@ -34,10 +35,7 @@ func answerRows(e endpoint, env *function.Env, args []*vector.Vector, rows []int
 	if err != nil {
 		return err
 	}
-	texts := make([]string, len(rows))
-	for k, i := range rows {
-		texts[k] = args[1].String(args[1].Index(i))
-	}
+	texts := sliceutil.Map(rows, func(i int) string { return args[1].String(args[1].Index(i)) })
 	answers, err := c.answer(s.Context(), texts)
 	for k := 0; err == nil && k < len(rows); k++ {
 		err = ext.SetValue(env.Format, out, rows[k], answers[k])
@@ -55,19 +53,13 @@ func embedArray(s ext.Session, args ext.Row) (rows []ext.Row, _ error) {
 		return nil, err
 	}
 	answers, err := c.answer(s.Context(), texts)
-	for _, answer := range answers {
-		rows = append(rows, ext.Row{answer})
-	}
-	return rows, err
+	return sliceutil.Map(answers, func(answer any) ext.Row { return ext.Row{answer} }), err
 }
 
 // elements returns those of a text[], with "" for null.
 func elements(s ext.Session, array string) (list []string, _ error) {
 	rows, err := s.System("SELECT unnest($1::text[])", array)
-	for _, row := range rows {
-		list = append(list, row.Text(0))
-	}
-	return list, err
+	return sliceutil.Map(rows, func(row ext.Row) string { return row.Text(0) }), err
 }
 
 func transform(ext.Session, ext.Row) (any, error) {

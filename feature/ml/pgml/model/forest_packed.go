@@ -61,8 +61,7 @@ func pack(f *Forest) *packedForest {
 		}
 	}
 	p.keys.New = func() any {
-		keys := make([]int64, len(p.columns)*blockRows)
-		return &keys
+		return new(make([]int64, len(p.columns)*blockRows))
 	}
 	return p
 }

@@ -10,6 +10,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/ml/pgml/model"
 	"datapunk/internal/budget"
+	"datapunk/internal/sliceutil"
 )
 
 const maxBaselineRows, maxCategories = 10_000, 50
@@ -75,10 +76,7 @@ func loggedBaseline(l modelLog, span any) (all []*histogram, err error) {
 	if err != nil || len(columns[0]) < minPredictions {
 		return nil, err
 	}
-	for _, values := range columns {
-		all = append(all, summarize(values))
-	}
-	return all, nil
+	return sliceutil.Map(columns, summarize), nil
 }
 
 func summarize(values []any) (h *histogram) {

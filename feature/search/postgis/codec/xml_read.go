@@ -11,6 +11,7 @@ import (
 	"datapunk/feature/search/postgis/geo"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // element is an XML element. encoding/xml limits the depth and resolves no entities.
@@ -195,10 +196,7 @@ func (r *xmlReader) path(e *element) (path []geo.Coord) {
 		case "coord":
 			x, y := c.find("X"), c.find("Y")
 			r.require(len(x) == 1 && len(y) == 1)
-			var ordinates []string
-			for _, o := range slices.Concat(x, y, c.find("Z")) {
-				ordinates = append(ordinates, o.Text)
-			}
+			ordinates := sliceutil.Map(slices.Concat(x, y, c.find("Z")), func(o *element) string { return o.Text })
 			path = append(path, r.position(ordinates))
 		case "pointProperty", "pointRep":
 			points := c.find("Point")

@@ -5,6 +5,8 @@ package geo
 import (
 	"iter"
 	"slices"
+
+	"datapunk/internal/sliceutil"
 )
 
 // Type is the type of a geometry. The numbers are stored in values and type modifiers.
@@ -149,12 +151,7 @@ func (g *Geometry) walk(yield func(*Geometry) bool) bool {
 	if !yield(g) {
 		return false
 	}
-	for _, p := range g.Parts {
-		if !p.walk(yield) {
-			return false
-		}
-	}
-	return true
+	return sliceutil.All(g.Parts, func(p *Geometry) bool { return p.walk(yield) })
 }
 
 // All yields g and its parts at any depth, in preorder.
@@ -173,10 +170,8 @@ func (g *Geometry) Leaves() iter.Seq[*Geometry] {
 func (g *Geometry) Paths() iter.Seq[[]Coord] {
 	return func(yield func([]Coord) bool) {
 		g.walk(func(p *Geometry) bool {
-			for _, ring := range p.Rings {
-				if len(ring) > 0 && !yield(ring) {
-					return false
-				}
+			if slices.ContainsFunc(p.Rings, func(ring []Coord) bool { return len(ring) > 0 && !yield(ring) }) {
+				return false
 			}
 			return len(p.Points) == 0 || yield(p.Points)
 		})
@@ -223,12 +218,8 @@ func (g *Geometry) Dimension() (d int) {
 // Clone returns a deep copy.
 func (g *Geometry) Clone() *Geometry {
 	c := &Geometry{Type: g.Type, Layout: g.Layout, Points: slices.Clone(g.Points)}
-	for _, ring := range g.Rings {
-		c.Rings = append(c.Rings, slices.Clone(ring))
-	}
-	for _, p := range g.Parts {
-		c.Parts = append(c.Parts, p.Clone())
-	}
+	c.Rings = sliceutil.Map(g.Rings, func(ring []Coord) []Coord { return slices.Clone(ring) })
+	c.Parts = sliceutil.Map(g.Parts, (*Geometry).Clone)
 	return c
 }
 

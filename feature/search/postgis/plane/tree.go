@@ -93,8 +93,7 @@ func newTree[T any](list []T, box func(T) rect) *tree {
 	for i, x := range list {
 		items[i] = item{box(x), i}
 	}
-	t := subtree(items, 0)
-	return &t
+	return new(subtree(items, 0))
 }
 
 func subtree(items []item, depth int) tree {

@@ -10,6 +10,7 @@ import (
 
 	"datapunk/feature/search/postgis/geo"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // shiftsFile is written by shifts.py, which describes its format, from the same sources as systems.
@@ -35,9 +36,7 @@ var regionalDatums = sync.OnceValue(func() map[string]*regionalDatum {
 	all := map[string]*regionalDatum{}
 	for fields := range records(shiftsFile) {
 		d := &regionalDatum{name: fields[0]}
-		for _, text := range fields[2:] {
-			d.shifts = append(d.shifts, parseShift(text))
-		}
+		d.shifts = sliceutil.Map(fields[2:], parseShift)
 		for key := range strings.FieldsSeq(fields[1]) {
 			all[key] = d
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/golang/geo/s2"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 )
 
 // tolerance is the angle below which points coincide: about 0.01 mm on Earth.
@@ -24,10 +25,7 @@ func coord(p s2.Point) geo.Coord {
 func Angle(a, b geo.Coord) float64 { return point(a).Distance(point(b)).Radians() }
 
 func points(path []geo.Coord) []s2.Point {
-	list := make([]s2.Point, len(path))
-	for i, c := range path {
-		list[i] = point(c)
-	}
+	list := sliceutil.Map(path, point)
 	return slices.CompactFunc(list, s2.Point.ApproxEqual)
 }
 
@@ -83,10 +81,7 @@ func NewShape(g *geo.Geometry) *Shape {
 		}
 	}
 	for p := range g.Leaves() {
-		var loops []*s2.Loop
-		for _, ring := range p.Rings {
-			loops = append(loops, loop(ring))
-		}
+		loops := sliceutil.Map(p.Rings, loop)
 		if loops != nil {
 			s.polygons = append(s.polygons, loops)
 		}

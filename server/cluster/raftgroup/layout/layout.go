@@ -144,9 +144,7 @@ func newPlanner(c Cluster) *planner {
 			p.usable = append(p.usable, n.ID)
 		}
 	}
-	for _, g := range c.Groups {
-		p.groups = append(p.groups, &draft{g, g})
-	}
+	p.groups = sliceutil.Map(c.Groups, func(g Group) *draft { return &draft{g, g} })
 	if len(p.usable) > 0 {
 		for _, id := range c.Create {
 			p.groups = append(p.groups, &draft{Group: Group{ID: id}})

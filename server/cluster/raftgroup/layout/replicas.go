@@ -1,6 +1,10 @@
 package layout
 
-import "datapunk/internal/sliceutil"
+import (
+	"slices"
+
+	"datapunk/internal/sliceutil"
+)
 
 // What speaks against a set of replicas. Each weight exceeds any sum of those below it.
 const (
@@ -64,10 +68,8 @@ func (p *planner) surplus(g *draft) uint64 {
 
 // movable reports whether a group can afford a move that is not a repair.
 func (p *planner) movable(g *draft) bool {
-	for _, n := range g.Replicas {
-		if p.state(n) >= Down {
-			return false
-		}
+	if slices.ContainsFunc(g.Replicas, func(n uint64) bool { return p.state(n) >= Down }) {
+		return false
 	}
 	return !g.frozen()
 }

@@ -76,10 +76,8 @@ func (r *Reader) Add(b *vector.Batch) error {
 		if err = cmp.Or(err, r.env.Reserve(8*len(chunk)+64)); err != nil {
 			return err
 		}
-		for _, x := range chunk {
-			if math.Abs(x) > maxMagnitude {
-				return pgerr.Newf(pgerr.NumericValueOutOfRange, "column %q has a value that is infinite or beyond %g", c.Name, maxMagnitude)
-			}
+		if slices.ContainsFunc(chunk, func(x float64) bool { return math.Abs(x) > maxMagnitude }) {
+			return pgerr.Newf(pgerr.NumericValueOutOfRange, "column %q has a value that is infinite or beyond %g", c.Name, maxMagnitude)
 		}
 		c.chunks = append(c.chunks, model.Matrix{Rows: c.width, Cols: len(rows), Data: chunk})
 	}

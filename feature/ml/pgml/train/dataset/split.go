@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 const maxClasses = 1000
@@ -56,9 +57,7 @@ func (r *Reader) Split(s Sampling) (split Split, err error) {
 	if err := r.env.Try(len(r.columns), func(n int) error { return r.columns[n].arrange(r.env, positions) }); err != nil {
 		return split, err
 	}
-	for _, c := range r.columns {
-		t.Columns = append(t.Columns, c.Column)
-	}
+	t.Columns = sliceutil.Map(r.columns, func(c *columnReader) Column { return c.Column })
 	if last := len(t.Columns) - 1; r.labelled {
 		t.Columns, t.Y, t.Classes = t.Columns[:last], t.Columns[last].Values[0], t.Columns[last].sortClasses()
 	}
