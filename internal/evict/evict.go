@@ -31,6 +31,9 @@ type Options struct {
 
 // Cache maps keys to values. It is not safe for concurrent use.
 type Cache[K comparable, V any] struct {
+	// Release, if set, is called for each value that is evicted, deleted, replaced, or too large to be stored.
+	Release func(V)
+
 	options   Options
 	now       func() time.Time
 	policy    policy
@@ -118,6 +121,7 @@ func (c *Cache[K, V]) Put(key K, value V, size int64) {
 	c.Expire()
 	c.Delete(key)
 	if size > c.options.Capacity {
+		c.release(value)
 		return
 	}
 	c.shrink(c.options.Capacity - size)
@@ -135,6 +139,13 @@ func (c *Cache[K, V]) Delete(key K) {
 		c.byAge.Remove(e.element)
 		delete(c.entries, key)
 		c.size -= e.size
+		c.release(e.value)
+	}
+}
+
+func (c *Cache[K, V]) release(value V) {
+	if c.Release != nil {
+		c.Release(value)
 	}
 }
 

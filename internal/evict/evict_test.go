@@ -95,3 +95,17 @@ func BenchmarkHitRatio(b *testing.B) {
 		})
 	}
 }
+
+func TestRelease(t *testing.T) {
+	var released string
+	c := New[int, string](Options{Policy: LRU, Capacity: 2}, time.Now)
+	c.Release = func(value string) { released += value }
+	c.Put(1, "a", 1)
+	c.Put(1, "b", 1) // replaces a
+	c.Put(2, "c", 2) // evicts b
+	c.Put(3, "d", 3) // is too large
+	c.Delete(2)
+	if released != "abdc" {
+		t.Errorf("released %q", released)
+	}
+}

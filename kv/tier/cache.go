@@ -1,7 +1,6 @@
 package tier
 
 import (
-	"container/list"
 	"hash/crc32"
 	"os"
 	"path/filepath"
@@ -9,6 +8,8 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+
+	"datapunk/internal/evict"
 )
 
 const (
@@ -26,9 +27,7 @@ type cache struct {
 	hits, misses atomic.Int64
 
 	mu     sync.Mutex
-	stats  CacheStats
-	chunks map[chunkKey]*list.Element
-	lru    list.List // of *chunk, the most recently used first
+	chunks *evict.Cache[chunkKey, *chunk]
 	// downloads holds the downloads in progress, so that concurrent misses share one request. It also keeps, in memory,
 	// the last few chunks that did not fit on disk.
 	downloads []*download
@@ -42,9 +41,8 @@ func (f *FS) CacheStats() CacheStats {
 	c := &f.cache
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s := c.stats
-	s.Entries, s.Hits, s.Misses = int64(len(c.chunks)), c.hits.Load(), c.misses.Load()
-	return s
+	return CacheStats{Entries: int64(c.chunks.Len()), Bytes: c.chunks.Size(), Capacity: c.chunks.Options().Capacity,
+		Hits: c.hits.Load(), Misses: c.misses.Load(), Evictions: c.chunks.Evictions()}
 }
 
 // Cached reports whether all of a file is local or in the disk cache, so that it can be read without a request to S3.
@@ -58,7 +56,8 @@ func (f *FS) Cached(path string) bool {
 	f.cache.mu.Lock()
 	defer f.cache.mu.Unlock()
 	for start := int64(0); start < s.Size; start += chunkBytes {
-		if _, local := s.localOffset(start, min(chunkBytes, s.Size-start)); !local && f.cache.chunks[chunkKey{s.Object, start}] == nil {
+		_, cached := f.cache.chunks.Peek(chunkKey{s.Object, start})
+		if _, local := s.localOffset(start, min(chunkBytes, s.Size-start)); !local && !cached {
 			return false
 		}
 	}
@@ -71,7 +70,6 @@ type chunkKey struct {
 }
 
 type chunk struct {
-	key  chunkKey
 	path string
 	size int64
 	sums []uint32
@@ -105,12 +103,8 @@ func (c *cache) read(l *location, s *Stub, p []byte, offset int64) (n int, err e
 func (c *cache) find(key chunkKey) *chunk {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	e := c.chunks[key]
-	if e == nil {
-		return nil
-	}
-	c.lru.MoveToFront(e)
-	return e.Value.(*chunk)
+	k, _ := c.chunks.Get(key)
+	return k
 }
 
 // read fills p from the chunk's file, and reports whether the checksums matched.
@@ -168,34 +162,26 @@ func (c *cache) join(key chunkKey) *download {
 // store writes a chunk to the disk cache, and reports whether it succeeded.
 func (c *cache) store(key chunkKey, data []byte) bool {
 	c.mu.Lock()
-	fits := int64(len(data)) <= c.stats.Capacity
+	fits := int64(len(data)) <= c.chunks.Options().Capacity
 	c.mu.Unlock()
 	if !fits || c.room(len(data)) != nil || os.MkdirAll(c.dir, 0o700) != nil {
 		return false
 	}
-	k := &chunk{key, filepath.Join(c.dir, strconv.FormatInt(c.files.Add(1), 10)), int64(len(data)), checksums(data)}
+	k := &chunk{filepath.Join(c.dir, strconv.FormatInt(c.files.Add(1), 10)), int64(len(data)), checksums(data)}
 	if os.WriteFile(k.path, data, 0o600) != nil {
 		_ = os.Remove(k.path)
 		return false
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if old := c.chunks[key]; old != nil {
-		c.remove(old)
-	} else if c.chunks == nil {
-		c.chunks = map[chunkKey]*list.Element{}
-	}
-	c.chunks[key] = c.lru.PushFront(k)
-	c.stats.Bytes += k.size
-	c.evict()
+	c.chunks.Put(key, k, k.size)
 	return true
 }
 
 func (c *cache) resize(capacity int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.stats.Capacity = capacity
-	c.evict()
+	c.chunks.Configure(evict.Options{Policy: evict.LRU, Capacity: capacity})
 }
 
 // forget removes the chunks of an object that is no longer read.
@@ -203,21 +189,6 @@ func (c *cache) forget(s Stub) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for start := int64(0); start < s.Size; start += chunkBytes {
-		if e := c.chunks[chunkKey{s.Object, start}]; e != nil {
-			c.remove(e)
-		}
+		c.chunks.Delete(chunkKey{s.Object, start})
 	}
-}
-
-func (c *cache) evict() {
-	for ; c.stats.Bytes > c.stats.Capacity; c.stats.Evictions++ {
-		c.remove(c.lru.Back())
-	}
-}
-
-func (c *cache) remove(e *list.Element) {
-	k := c.lru.Remove(e).(*chunk)
-	delete(c.chunks, k.key)
-	c.stats.Bytes -= k.size
-	_ = os.Remove(k.path)
 }

@@ -24,6 +24,7 @@ import (
 
 	"datapunk/internal/clock"
 	"datapunk/internal/durable"
+	"datapunk/internal/evict"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -68,6 +69,8 @@ type FS struct {
 func NewReader(ctx context.Context) *FS {
 	f := &FS{FS: vfs.Default, ctx: ctx, clock: clock.Wall{}, handles: map[*handle]bool{}, stubs: map[string]Stub{}}
 	f.options.Log = func(string, ...any) {}
+	f.cache.chunks = evict.New[chunkKey, *chunk](evict.Options{Policy: evict.LRU}, f.clock.Now)
+	f.cache.chunks.Release = func(k *chunk) { _ = os.Remove(k.path) }
 	f.timeout.Store(int64(readerTimeout))
 	return f
 }
