@@ -541,3 +541,13 @@ type Metrics struct {
 	Removed              int64 // garbage versions removed
 	Deadlocks            int64
 }
+
+// Begin starts a transaction in a session of its own. end rolls it back unless it has finished, and closes the session.
+func Begin(db interface{ NewSession() Session }, o TxnOptions) (txn Txn, end func()) {
+	s := db.NewSession()
+	txn = s.Begin(o)
+	return txn, func() {
+		defer s.Close()
+		txn.Rollback()
+	}
+}

@@ -232,3 +232,9 @@ func (t *Type) Polymorphic() bool {
 	}
 	return false
 }
+
+// IsInteger reports whether t is smallint, integer or bigint.
+func IsInteger(t *Type) bool { return t == Int2 || t == Int4 || t == Int8 }
+
+// IsJSON reports whether t is json, jsonb or a domain over one.
+func IsJSON(t *Type) bool { return t.BaseType() == JSON || t.BaseType() == JSONB }

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/types"
 )
 
@@ -86,7 +87,7 @@ func IsMigrationColumn(c desc.Column) bool {
 // returns 0 if the column was dropped. If the partition has left the table, the column is found by name, and exact is false.
 func Present(s catalog.Snapshot, table, then *desc.Relation, number int16) (column int16, exact bool) {
 	now := s.Relation(then.OID)
-	if !descends(s, now, table.OID) || int(number) > len(now.Columns) {
+	if !partition.Inherits(s, now, table.OID) || int(number) > len(now.Columns) {
 		return table.Number(then.Columns[number-1].Name), false
 	} else if now.Columns[number-1].Dropped {
 		return 0, true

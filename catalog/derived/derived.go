@@ -38,12 +38,8 @@ type Edge struct {
 
 // Reads reports whether the edge may carry a column, or with "" any column, of a table or of those that share its rows.
 func (e Edge) Reads(s catalog.Snapshot, table *desc.Relation, column string) bool {
-	return e.From == nil || (descends(s, e.From, table.OID) || descends(s, table, e.From.OID)) &&
+	return e.From == nil || (partition.Inherits(s, e.From, table.OID) || partition.Inherits(s, table, e.From.OID)) &&
 		(column == "" || e.Columns == nil || slices.Contains(e.Columns, column))
-}
-
-func descends(s catalog.Snapshot, r *desc.Relation, from types.OID) bool {
-	return r != nil && (r.OID == from || slices.ContainsFunc(r.Parents, func(p types.OID) bool { return descends(s, s.Relation(p), from) }))
 }
 
 // KindOf returns how a relation is derived, or 0 if it is not.

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/label"
+	"datapunk/catalog/partition"
 	"datapunk/types"
 	"datapunk/types/format"
 )
@@ -100,7 +101,7 @@ func trusts(s catalog.Snapshot, table, target *desc.Relation) bool {
 // ErrorTables lists the error tables that are known to be a table's.
 func ErrorTables(s catalog.Snapshot, table *desc.Relation) (list []*desc.Relation) {
 	for _, r := range AllCopies(s) {
-		if isErrorTable(r) && r.OID != table.OID && slices.ContainsFunc(Sources(s, r), func(e Edge) bool { return descends(s, e.From, table.OID) }) {
+		if isErrorTable(r) && r.OID != table.OID && slices.ContainsFunc(Sources(s, r), func(e Edge) bool { return partition.Inherits(s, e.From, table.OID) }) {
 			list = append(list, r)
 		}
 	}

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"cmp"
+	"slices"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -66,4 +67,10 @@ func Root(c catalog.Snapshot, r *desc.Relation) *desc.Relation {
 		r = c.Relation(r.Parents[0])
 	}
 	return r
+}
+
+// Inherits reports whether a relation, which may be nil, is another or inherits from it at any depth.
+func Inherits(c catalog.Snapshot, r *desc.Relation, ancestor types.OID) bool {
+	return r != nil && (r.OID == ancestor ||
+		slices.ContainsFunc(r.Parents, func(p types.OID) bool { return Inherits(c, c.Relation(p), ancestor) }))
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"weak"
 
+	"datapunk/internal/maputil"
 	"datapunk/types"
 )
 
@@ -32,10 +33,7 @@ func (k *typeInterner) one(t *types.Type) *types.Type {
 			return old
 		}
 	}
-	if k.types == nil {
-		k.types = map[outline][]weak.Pointer[types.Type]{}
-	}
-	k.types[key] = append(k.types[key], weak.Make(t))
+	maputil.Put(&k.types, key, append(k.types[key], weak.Make(t)))
 	runtime.AddCleanup(t, k.forget, key)
 	return t
 }

@@ -294,8 +294,6 @@ func (x alterDDL) runAction(oid types.OID, a logical.Action) error {
 		return x.inheritance().setParent(r, a)
 	case *logical.OwnerAction:
 		return x.owners().setOwner(r, a.Owner)
-	case *logical.NoAction:
-		return nil
 	}
 	return pgerr.Internal("no executor for %T", a)
 }

@@ -107,11 +107,7 @@ func joinsWith(c catalog.Snapshot, table *desc.Relation) []join {
 	if len(catalog.InvalidationLogs(c)) == 0 {
 		return nil
 	}
-	return sliceutil.Filter(joinsOf(c), func(j join) bool { return !j.denied && inherits(c, table, j.table.OID) })
-}
-
-func inherits(c catalog.Snapshot, r *desc.Relation, ancestor types.OID) bool {
-	return r != nil && (r.OID == ancestor || slices.ContainsFunc(r.Parents, func(p types.OID) bool { return inherits(c, c.Relation(p), ancestor) }))
+	return sliceutil.Filter(joinsOf(c), func(j join) bool { return !j.denied && partition.Inherits(c, table, j.table.OID) })
 }
 
 // JoinedLogs returns the logs of the aggregates that follow a relation as a join.

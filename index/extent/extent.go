@@ -43,7 +43,7 @@ func (Kind) First(keys []index.Key) int {
 // Answers is that of index.Finder.
 func (Kind) Answers(k index.Key, _ int, value *types.Type, _ *vector.Vector) index.Answer {
 	key, t := k.Type.Root(), value.Root()
-	return index.Answer{Helps: space(k) != nil || key == t || integer(key) && integer(t)}
+	return index.Answer{Helps: space(k) != nil || key == t || types.IsInteger(key) && types.IsInteger(t)}
 }
 
 // Nears is that of index.Finder. What has no distance is another type: cube ~> integer.
@@ -51,8 +51,6 @@ func (Kind) Nears(k index.Key, value *types.Type) bool {
 	s := space(k)
 	return s != nil && s.Nears() && value.Root() == k.Type.Root()
 }
-
-func integer(t *types.Type) bool { return t == types.Int2 || t == types.Int4 || t == types.Int8 }
 
 func space(k index.Key) *extent.Space { return extent.For(k.Type, k.Class) }
 

@@ -10,6 +10,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/guess"
 	"datapunk/ingest/format/lines"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -22,10 +23,7 @@ func partitions(name string) map[string]string {
 		if key = unescape(key); !ok || key == "" || strings.Contains(value, "=") || !lines.Text([]byte(key)) {
 			continue
 		}
-		if values == nil {
-			values = map[string]string{}
-		}
-		values[format.UniqueNames([]string{key})[0]] = value
+		maputil.Put(&values, format.UniqueNames([]string{key})[0], value)
 	}
 	return values
 }

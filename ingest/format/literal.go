@@ -23,7 +23,7 @@ func Literal(t *types.Type, value []byte) string {
 				list = append(list, "NULL")
 				return true
 			}
-			nested := jsonb.KindOf(element) == jsonb.Array && !root.Elem.BaseType().IsArray() && !isJSON(root.Elem)
+			nested := jsonb.KindOf(element) == jsonb.Array && !root.Elem.BaseType().IsArray() && !types.IsJSON(root.Elem)
 			of := root.Elem
 			if nested { // another dimension
 				of = root
@@ -50,11 +50,9 @@ func Literal(t *types.Type, value []byte) string {
 	return string(jsonb.AppendText(nil, value))
 }
 
-func isJSON(t *types.Type) bool { return t.BaseType() == types.JSON || t.BaseType() == types.JSONB }
-
 // memberLiteral is Literal for an element or a field. One of type json keeps the quotes of a string.
 func memberLiteral(t *types.Type, value []byte) string {
-	if isJSON(t) {
+	if types.IsJSON(t) {
 		return string(jsonb.AppendText(nil, value))
 	}
 	return Literal(t, value)

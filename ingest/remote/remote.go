@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -155,9 +156,7 @@ func (r *resource) errorf(code pgerr.Code, message string, args ...any) *pgerr.E
 
 func (r *resource) attempt(q request) error {
 	out, client, moved := &http.Request{Method: q.method, URL: new(r.url), Header: http.Header{}}, *r.client, new(atomic.Bool)
-	for name, values := range q.header {
-		out.Header[name] = values
-	}
+	maps.Copy(out.Header, q.header)
 	out.Header.Set("Accept-Encoding", "identity")
 	ctx, cancel := context.WithCancelCause(out.Context())
 	var watcher sync.WaitGroup

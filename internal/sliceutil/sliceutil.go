@@ -51,12 +51,14 @@ func All[T any](list []T, test func(T) bool) bool {
 	return true
 }
 
-// AppendUnique appends x unless list contains it.
-func AppendUnique[S ~[]T, T comparable](list S, x T) S {
-	if slices.Contains(list, x) {
-		return list
+// AppendUnique appends the values that list does not contain yet.
+func AppendUnique[S ~[]T, T comparable](list S, values ...T) S {
+	for _, x := range values {
+		if !slices.Contains(list, x) {
+			list = append(list, x)
+		}
 	}
-	return append(list, x)
+	return list
 }
 
 // Reversed returns a copy of list in reverse order.

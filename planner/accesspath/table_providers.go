@@ -11,6 +11,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/planner/predicate"
 	"datapunk/sql/expr"
+	"datapunk/types"
 )
 
 // seqPaths is the pathProvider for sequential scans, of row storage or columnar storage.
@@ -168,7 +169,7 @@ func countSecondBounds(conds []expr.Expr) (n int) {
 	var before *expr.Column
 	for _, e := range conds {
 		c, _ := predicate.MatchRange(e)
-		if _, call := e.(*expr.Call); !call || c != nil && !clause.IsInteger(c.T) {
+		if _, call := e.(*expr.Call); !call || c != nil && !types.IsInteger(c.T) {
 			c = nil
 		}
 		if c != nil && before != nil && c.ID == before.ID {

@@ -59,9 +59,6 @@ func TranslateKey(key expr.Expr, placeOf func(expr.ColumnID) int, value func(pos
 	return key
 }
 
-// IsInteger reports whether a type is smallint, integer or bigint.
-func IsInteger(t *types.Type) bool { return t == types.Int2 || t == types.Int4 || t == types.Int8 }
-
 // NeverTrue reports whether a predicate is the constant false or null.
 func NeverTrue(e expr.Expr) bool {
 	c, ok := e.(*expr.Const)
@@ -130,9 +127,9 @@ func TypingOf(e expr.Expr) expr.Typing {
 // ReturnsSet reports whether an expression calls a set-returning function.
 func ReturnsSet(e expr.Expr) bool {
 	return expr.Contains(e, func(e expr.Expr) bool {
-c, ok := e.(*expr.Call)
-return ok && c.Func.ReturnsSet
-})
+		c, ok := e.(*expr.Call)
+		return ok && c.Func.ReturnsSet
+	})
 }
 
 // IsVolatile reports whether two evaluations for the same row may differ. It ignores uncorrelated subqueries, which run

@@ -31,7 +31,7 @@ func convertToColumn(c *expr.Const, s *stat.Column) *expr.Const {
 		x = math.Floor(x / day)
 	case from == types.Date && (target == types.Timestamp || target == types.Timestamptz):
 		x *= day
-	case !isInteger(from) || !isInteger(target):
+	case !types.IsInteger(from) || !types.IsInteger(target):
 		return c
 	}
 	v := vector.New(to.Type, 1)
@@ -45,8 +45,6 @@ func convertToColumn(c *expr.Const, s *stat.Column) *expr.Const {
 	}
 	return &expr.Const{Typing: expr.Typing{T: to.Type, M: -1}, Value: v}
 }
-
-func isInteger(t *types.Type) bool { return t == types.Int2 || t == types.Int4 || t == types.Int8 }
 
 func decimal(v *vector.Vector, i int) (float64, error) {
 	return vector.Of[numeric.Decimal](v)[i].Float64()

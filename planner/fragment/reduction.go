@@ -117,16 +117,13 @@ func nullIfEmpty(q *logical.Query) bool {
 
 // literal reports whether an expression is computed only from constants and parameters.
 func literal(e expr.Expr) bool {
-	only := true
-	expr.Walk(e, func(e expr.Expr) bool {
-		switch e.(type) {
-		case *expr.Const, *expr.Param, *expr.Call, *expr.Cast:
-		default:
-			only = false
-		}
-		return only
-	})
-	return only
+	return expr.Every(e, func(e expr.Expr) bool {
+switch e.(type) {
+case *expr.Const, *expr.Param, *expr.Call, *expr.Cast:
+return true
+}
+return false
+})
 }
 
 // reorderable reports whether a query's predicates may be tested in any order, and on other nodes.

@@ -28,7 +28,7 @@ func queryShippable(q *logical.Query) bool {
 }
 
 func exprShippable(e expr.Expr) bool {
-	return !expr.Contains(e, func(e expr.Expr) bool { return !nodeShippable(e) })
+	return expr.Every(e, nodeShippable)
 }
 
 // ShippableType reports whether the in-memory values of a type mean the same on every node.

@@ -9,6 +9,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
+	"datapunk/types"
 )
 
 // SpecialJoin is a semi-join, anti-join or outer join with a planned right side, whose left side is yet to be chosen.
@@ -104,7 +105,7 @@ func (en *Enumerator) Uniquify(h *SpecialJoin, left map[expr.ColumnID]bool) {
 	for _, c := range h.On {
 		call, l, r, ok := clause.MatchEquiJoin(c, left, right)
 		if !ok || !clause.HashCompatible(l, r) &&
-			!(clause.IsInteger(l.Type().Root()) && clause.IsInteger(r.Type().Root())) {
+			!(types.IsInteger(l.Type().Root()) && types.IsInteger(r.Type().Root())) {
 			return
 		}
 		col := plan.Column{ID: en.NewColumn(), Typing: clause.TypingOf(r)}

@@ -7,6 +7,7 @@ import (
 	"datapunk/planner/estimate"
 	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
+	"datapunk/types"
 )
 
 // Contradictory reports whether predicates require a column to have two different values, or to be both null and not
@@ -36,7 +37,7 @@ func (s *Simplifier) Contradictory(conds []expr.Expr) bool {
 				continue
 			}
 			_, other := columnAndConstant(before)
-			if clause.IsInteger(value.T) && !expr.Equal(value, other) {
+			if types.IsInteger(value.T) && !expr.Equal(value, other) {
 				return true
 			}
 			both := *n
@@ -57,7 +58,7 @@ func columnAndConstant(n *expr.Call) (*expr.Column, *expr.Const) {
 	for i, a := range n.Args {
 		if col, ok := a.(*expr.Column); ok {
 			if value, ok := n.Args[1-i].(*expr.Const); ok &&
-				(value.T == col.T || clause.IsInteger(value.T) && clause.IsInteger(col.T)) {
+				(value.T == col.T || types.IsInteger(value.T) && types.IsInteger(col.T)) {
 				return col, value
 			}
 		}

@@ -99,7 +99,7 @@ func (tr *Transformer) groupsHaveOneRow(q *logical.Query, first *logical.Subquer
 		for _, cond := range expr.Conjuncts(q.Where) {
 			if call, ok := cond.(*expr.Call); ok && call.Func.OID < desc.FirstUser && estimate.Operator(call) == "=" {
 				if a, b := exactColumn(call.Args[0]), exactColumn(call.Args[1]); a != nil && b != nil &&
-					(a.T == b.T || clause.IsInteger(a.T) && clause.IsInteger(b.T)) && (fixed[a.ID] || fixed[b.ID]) {
+					(a.T == b.T || types.IsInteger(a.T) && types.IsInteger(b.T)) && (fixed[a.ID] || fixed[b.ID]) {
 					fixed[a.ID], fixed[b.ID] = true, true
 				}
 			}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 
 	"datapunk/kv"
 )
@@ -139,9 +140,7 @@ func (t *Target) expireBatches(ctx context.Context, before map[string]kv.Positio
 		return err
 	}
 	first := map[string]kv.Position{} // of each line's batches that stay
-	for line, at := range before {
-		first[line] = at
-	}
+	maps.Copy(first, before)
 	for _, b := range list {
 		if b.to > before[b.line] {
 			first[b.line] = min(first[b.line], b.from)

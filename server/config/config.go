@@ -9,6 +9,7 @@ import (
 
 	"datapunk/internal/clock"
 	"datapunk/internal/crypt"
+	"datapunk/internal/maputil"
 	"datapunk/internal/network"
 	"datapunk/kv/disk"
 )
@@ -75,10 +76,7 @@ func (o *Options) Set(text string) error {
 	if !ok {
 		return errors.New("it wants NAME=VALUE")
 	}
-	if o.Settings == nil {
-		o.Settings = map[string]string{}
-	}
-	o.Settings[strings.ReplaceAll(strings.TrimSpace(name), "-", "_")] = value
+	maputil.Put(&o.Settings, strings.ReplaceAll(strings.TrimSpace(name), "-", "_"), value)
 	return nil
 }
 

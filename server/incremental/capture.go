@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/executor/dml"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/threshold"
@@ -22,15 +23,10 @@ type tap struct {
 	columns []int16
 }
 
-// inherits reports whether a table is another or one of its descendants.
-func inherits(s catalog.Snapshot, table *desc.Relation, from types.OID) bool {
-	return table != nil && (table.OID == from || slices.ContainsFunc(table.Parents, func(p types.OID) bool { return inherits(s, s.Relation(p), from) }))
-}
-
 // tapsOf returns the feeds that include the rows of a table, which may be nil.
 func tapsOf(s catalog.Snapshot, feeds []desc.Feed, table *desc.Relation) (list []tap) {
 	for i, f := range feeds {
-		if !inherits(s, table, f.Table) || f.Only && f.Table != table.OID {
+		if !partition.Inherits(s, table, f.Table) || f.Only && f.Table != table.OID {
 			continue
 		}
 		t := tap{feed: i}

@@ -44,10 +44,8 @@ func (e *Node) withholdOldSegments(ctx context.Context) error {
 	if e.Segments.Storages() == nil {
 		return nil
 	}
-	s := e.DB.NewSession()
-	defer s.Close()
-	txn := s.Begin(kv.TxnOptions{ReadOnly: true})
-	defer txn.Rollback()
+txn, end := kv.Begin(e.DB, kv.TxnOptions{ReadOnly: true})
+defer end()
 	for rows, owner := range e.Stats.StorageOwners() {
 		t := e.Segments.Newest(rows)
 		if t == nil {

@@ -2,6 +2,7 @@ package servertest
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
 	"path/filepath"
 	"regexp"
@@ -39,9 +40,7 @@ func FileSession(t *testing.T, url string, settings map[string]string, name stri
 	if err != nil {
 		t.Fatal(err)
 	}
-	for name, value := range settings {
-		config.RuntimeParams[name] = value
-	}
+	maps.Copy(config.RuntimeParams, settings)
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		*notices = append(*notices, n.Severity+": "+n.Message)
 	}

@@ -1,13 +1,15 @@
 package bind
 
 import (
+	"maps"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // aliased reports whether an item of FROM ends with an alias.
@@ -177,9 +179,7 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 			item.visible = false
 		}
 		merged.cols = append(merged.cols, rest.cols...)
-		for id, e := range rest.exprs {
-			merged.exprs[id] = e
-		}
+		maps.Copy(merged.exprs, rest.exprs)
 		merged.item = j
 		j.Cols = merged.cols
 		s.items = append(s.items, merged)

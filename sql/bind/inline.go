@@ -1,7 +1,10 @@
 package bind
 
 import (
+	"maps"
 	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
@@ -12,8 +15,6 @@ import (
 	"datapunk/sql/routine"
 	"datapunk/types"
 	"datapunk/types/collate"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // A SQL function whose body is a single SELECT is inlined where that affects only speed: as an expression for a scalar
@@ -153,11 +154,7 @@ func (b *Binder) bodyOf(s *scope, r *Routine, c *expr.Call, fit func(*pg.SelectS
 	b.nextID, b.noted = inner.nextID, inner.noted
 	if err != nil {
 		b.needs.list = b.needs.list[:before]
-		for oid, i := range b.uses {
-			if i >= len(b.useList) {
-				delete(b.uses, oid)
-			}
-		}
+		maps.DeleteFunc(b.uses, func(_ types.OID, i int) bool { return i >= len(b.useList) })
 		return nil
 	}
 	b.useList = inner.useList

@@ -52,9 +52,7 @@ func (b *Binder) StorePolicy(rel *desc.Relation, p *desc.Policy, using, check *p
 			return err
 		}
 		*x.text = text
-		for _, n := range needs {
-			p.Depends = sliceutil.AppendUnique(p.Depends, n)
-		}
+			p.Depends = sliceutil.AppendUnique(p.Depends, needs...)
 	}
 	return nil
 }

@@ -78,9 +78,7 @@ func (b *Binder) StoreFunctionBody(f *desc.Function, node *pg.Node) error {
 			return err
 		}
 		f.Body = append(f.Body, text)
-		for _, need := range needs {
-			f.Depends = sliceutil.AppendUnique(f.Depends, need)
-		}
+			f.Depends = sliceutil.AppendUnique(f.Depends, needs...)
 	}
 	return nil
 }

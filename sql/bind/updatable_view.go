@@ -219,9 +219,7 @@ func over(e expr.Expr, cols []logical.Col, values []expr.Expr) expr.Expr {
 func correlated(x *expr.Subquery, cols []logical.Col, values []expr.Expr) expr.Expr {
 	row, outer := &logical.SubqueryRef{Query: &logical.Query{}, Alias: "outer", Lateral: true}, []expr.ColumnID{}
 	add := func(list ...expr.ColumnID) {
-		for _, id := range list {
-			outer = sliceutil.AppendUnique(outer, id)
-		}
+			outer = sliceutil.AppendUnique(outer, list...)
 	}
 	for _, id := range x.Outer {
 		i := slices.IndexFunc(cols, func(c logical.Col) bool { return c.ID == id })

@@ -93,7 +93,7 @@ func bound(cond step, b *vector.Batch) (*vector.Vector, span) {
 // inUnits converts a constant of type b to the integers that a column of type a is stored as, rounding down and up.
 func inUnits(column, constant *vector.Vector, a, b *types.Type) (floor, ceiling int64, ok bool) {
 	switch {
-	case whole(a) && whole(b), a == b && (a == types.Date || a == types.Timestamp || a == types.Timestamptz):
+	case types.IsInteger(a) && types.IsInteger(b), a == b && (a == types.Date || a == types.Timestamp || a == types.Timestamptz):
 		x := integer(constant, 0)
 		return x, x, true
 	case a == types.Date && b == types.Timestamp:

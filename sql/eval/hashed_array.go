@@ -85,15 +85,13 @@ func equalizer(a, b *types.Type, collation types.OID) kernel.Compare {
 	switch {
 	case a == b:
 		return kernel.Comparer(a, collation)
-	case whole(a) && whole(b):
+	case types.IsInteger(a) && types.IsInteger(b):
 		return func(x *vector.Vector, i int, y *vector.Vector, j int) int {
 			return cmp.Compare(integer(x, i), integer(y, j))
 		}
 	}
 	return nil
 }
-
-func whole(t *types.Type) bool { return t == types.Int2 || t == types.Int4 || t == types.Int8 }
 
 func integer(v *vector.Vector, i int) int64 {
 	switch i = v.Index(i); v.Phys() {

@@ -54,6 +54,11 @@ func Contains(e Expr, match func(Expr) bool) (found bool) {
 	return found
 }
 
+// Every reports whether e and all nodes below it satisfy test. It does not look into subqueries.
+func Every(e Expr, test func(Expr) bool) bool {
+	return !Contains(e, func(e Expr) bool { return !test(e) })
+}
+
 // Is reports whether e is a node of type T.
 func Is[T Expr](e Expr) bool {
 	_, is := e.(T)

@@ -247,9 +247,6 @@ type (
 		Parent types.OID
 		Leave  bool
 	}
-
-	// NoAction is an action that needs nothing done.
-	NoAction struct{}
 )
 
 func (*AddColumn) action()           {}
@@ -276,7 +273,6 @@ func (*Attach) action()              {}
 func (*Detach) action()              {}
 func (*AttachIndex) action()         {}
 func (*SetParent) action()           {}
-func (*NoAction) action()            {}
 
 // Tag implements Utility.
 func (a *Alter) Tag() string { return "ALTER " + a.What }

@@ -55,7 +55,7 @@ func Literal(d fdw.Dialect, v *vector.Vector, i int) (string, bool) {
 	}
 	text := string(format.AppendText(nil, nil, v, i))
 	switch {
-	case integer(t) && (d != fdw.PostgreSQL || text[0] != '-'):
+	case types.IsInteger(t) && (d != fdw.PostgreSQL || text[0] != '-'):
 		return text, true
 	case d == fdw.PostgreSQL:
 	case t == types.BoolType:
@@ -94,5 +94,3 @@ func listLiteral(d fdw.Dialect, v *vector.Vector, i int) (string, bool) {
 	}
 	return "(" + strings.Join(items, ", ") + ")", true
 }
-
-func integer(t *types.Type) bool { return t == types.Int2 || t == types.Int4 || t == types.Int8 }

@@ -15,7 +15,7 @@ import (
 // class returns one type for all that the dialect compares with each other as PostgreSQL does, or nil.
 func (g *Generator) class(t *types.Type) *types.Type {
 	switch {
-	case integer(t):
+	case types.IsInteger(t):
 		return types.NumericType
 	case t == types.Varchar:
 		return types.Text
@@ -34,7 +34,7 @@ func (g *Generator) class(t *types.Type) *types.Type {
 func (g *Generator) checkComputed(t *types.Type) {
 	if g.Dialect == fdw.PostgreSQL {
 		g.checkType(t)
-	} else if !integer(t) && t != types.BoolType {
+	} else if !types.IsInteger(t) && t != types.BoolType {
 		g.Refuse("%s computes values of type %s differently", g.Dialect, format.TypeName(t, -1))
 	}
 }
@@ -92,7 +92,7 @@ func (g *Generator) portableCall(c *expr.Call, s Scope) string {
 	case commuted[op] != "":
 	case (op == "~~" || op == "!~~") && c.Args[0].Type() != types.Bytea:
 		return g.like(c, op == "!~~", s)
-	case (op == "/" || op == "%") && integer(c.T) && g.positive(c.Args[1]):
+	case (op == "/" || op == "%") && types.IsInteger(c.T) && g.positive(c.Args[1]):
 		if op == "/" && g.Dialect == fdw.MySQL {
 			op = "DIV"
 		}
@@ -146,7 +146,7 @@ func (g *Generator) digits(e expr.Expr) (whole, scale int) {
 	}
 	c, ok := e.(*expr.Call)
 	switch {
-	case integer(e.Type()) || ok && widens(c):
+	case types.IsInteger(e.Type()) || ok && widens(c):
 		return 20, 0
 	case ok && len(c.Args) == 2:
 		whole1, scale1 := g.digits(c.Args[0])

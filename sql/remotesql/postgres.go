@@ -133,7 +133,7 @@ func (g *Generator) postgresCast(n *expr.Cast, s Scope) string {
 	switch from := n.Arg.Type(); {
 	case n.Method == expr.Relabel && n.T == from:
 		return g.Expr(n.Arg, s)
-	case n.Method == expr.Relabel, n.Method == expr.Widen && n.T.Category == 'N', n.Method == expr.ByIO && integer(from) && n.T == types.Text:
+	case n.Method == expr.Relabel, n.Method == expr.Widen && n.T.Category == 'N', n.Method == expr.ByIO && types.IsInteger(from) && n.T == types.Text:
 		return g.Expr(n.Arg, s) + "::" + g.typeName(n.T)
 	}
 	return g.Refuse("the cast to %s may depend on the server's settings", format.TypeName(n.T, -1))

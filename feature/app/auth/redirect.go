@@ -2,6 +2,7 @@ package auth
 
 import (
 	"cmp"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -70,9 +71,7 @@ func redirectTo(destination string, query, fragment url.Values) redirect {
 	if query != nil {
 		base, own, _ := strings.Cut(rest, "?")
 		merged, _ := url.ParseQuery(own)
-		for name, values := range query {
-			merged[name] = values
-		}
+		maps.Copy(merged, query)
 		rest = base + "?" + merged.Encode()
 	}
 	if text := cmp.Or(fragment.Encode(), oldFragment); text != "" {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/feature/internal/outbox"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -58,9 +59,6 @@ func checkInterval(value string) error {
 }
 
 func metricRows(s ext.Session) ([]ext.Row, error) {
-	if installed, err := ext.Installed(s, extension); !installed {
-		return nil, err
-	}
-	return s.System(`SELECT (SELECT count(*) FROM net.http_request_queue), count(*) FROM net._http_response
+	return extsql.Stored(s, extension, `SELECT (SELECT count(*) FROM net.http_request_queue), count(*) FROM net._http_response
 		WHERE created > now() - interval '5 minutes' AND (error_msg IS NOT NULL OR status_code >= 400)`)
 }

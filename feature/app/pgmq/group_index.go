@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 )
 
 func (q queue) groupIndex() string { return "q_" + q.folded + "_fifo_idx" }
@@ -24,9 +25,9 @@ func createGroupIndex(q queue, _ ext.Row) (any, error) {
 	}
 	name := ext.QuoteName(q.groupIndex())
 	if q.hasRelation(q.groupIndex()) {
-		if err := execAll(q.s, "DROP INDEX pgmq."+name); err != nil {
+		if err := extsql.Run(q.s, "DROP INDEX pgmq."+name); err != nil {
 			return nil, err
 		}
 	}
-	return nil, execAll(q.s, fmt.Sprintf("CREATE INDEX %s ON %s ((%s), msg_id)", name, q.table(), groupOf))
+	return nil, extsql.Run(q.s, fmt.Sprintf("CREATE INDEX %s ON %s ((%s), msg_id)", name, q.table(), groupOf))
 }

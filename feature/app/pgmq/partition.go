@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/types/safesql"
 )
@@ -75,7 +76,7 @@ func convertArchive(q queue, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, execAll(q.s, "DROP INDEX IF EXISTS pgmq."+q.archiveIndex(), "ALTER TABLE "+q.archive()+" RENAME TO "+ext.QuoteName(table.Name+"_old"),
+	return nil, extsql.Run(q.s, "DROP INDEX IF EXISTS pgmq."+q.archiveIndex(), "ALTER TABLE "+q.archive()+" RENAME TO "+ext.QuoteName(table.Name+"_old"),
 		q.createArchive(l), q.createArchiveIndex())
 }
 
@@ -147,7 +148,7 @@ var retentionSchedule = ext.Every(time.Minute)
 
 // expire drops the partitions that end before the retention begins.
 func (t storedTable) expire(s ext.Session) error {
-	if err := execAll(s, "SET LOCAL lock_timeout = '1s'", "SET LOCAL timezone = UTC"); err != nil {
+	if err := extsql.Run(s, "SET LOCAL lock_timeout = '1s'", "SET LOCAL timezone = UTC"); err != nil {
 		return err
 	}
 	expired := "bound::timestamptz <= now() - $2::interval"
@@ -158,7 +159,7 @@ func (t storedTable) expire(s ext.Session) error {
 		FROM pg_inherits JOIN pg_class ON oid = inhrelid WHERE inhparent = $1::oid OFFSET 0) p WHERE `+expired, t.OID, t.retention)
 	for _, row := range rows {
 		if err == nil {
-			err = execAll(s, safesql.Format("DROP TABLE %s", safesql.Unchecked(row.Text(0))).String())
+			err = extsql.Run(s, safesql.Format("DROP TABLE %s", safesql.Unchecked(row.Text(0))).String())
 		}
 	}
 	return err

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 )
@@ -61,15 +62,6 @@ func query(s ext.Session, sql string, args ...any) (rows []ext.Row, err error) {
 	return rows, err
 }
 
-func execAll(s ext.Session, statements ...string) error {
-	for _, sql := range statements {
-		if _, err := s.Run(ext.Query{SQL: sql}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (q queue) notice(severity, format string, args ...any) {
 	e := pgerr.Newf(pgerr.SuccessfulCompletion, format, args...)
 	e.Severity = severity
@@ -103,7 +95,7 @@ func (q queue) create(l layout) error {
 		}
 		statements = append(statements, fmt.Sprintf("ALTER TABLE %s ALTER msg_id ADD GENERATED ALWAYS AS IDENTITY (START %d)", q.table(), first))
 	}
-	if err := execAll(q.s, statements...); err != nil {
+	if err := extsql.Run(q.s, statements...); err != nil {
 		return err
 	}
 	_, err := query(q.s, `INSERT INTO pgmq.meta (queue_name, is_partitioned, is_unlogged, retention)
@@ -132,7 +124,7 @@ func (q queue) createArchiveIndex() string {
 }
 
 func detachArchive(q queue, _ ext.Row) (any, error) {
-	return nil, execAll(q.s, "ALTER TABLE "+q.archive()+" NOT OF")
+	return nil, extsql.Run(q.s, "ALTER TABLE "+q.archive()+" NOT OF")
 }
 
 func drop(q queue, args ext.Row) (any, error) {
@@ -159,7 +151,7 @@ func drop(q queue, args ext.Row) (any, error) {
 	} else if len(attached) > 0 {
 		sql += ", " + q.archive()
 	}
-	return true, execAll(q.s, sql)
+	return true, extsql.Run(q.s, sql)
 }
 
 func purge(q queue, _ ext.Row) (any, error) {

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/object"
+	"datapunk/feature/internal/extsql"
 	"datapunk/feature/internal/outbox"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
@@ -21,11 +22,6 @@ func invalid(message string, args ...any) error {
 // query returns no rows in a database that has never had a workflow.
 func query(s ext.Session, sql string, args ...any) ([]ext.Row, error) {
 	return ext.SystemIfInstalled(s, extension, sql, args...)
-}
-
-func exec(s ext.Session, sql string, args ...any) error {
-	_, err := s.System(sql, args...)
-	return err
 }
 
 // findOwn runs a query for an ID and an owner, and checks the latter.
@@ -107,13 +103,13 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	}
 	id, err := findWorkflow(s, name)
 	if err == nil {
-		err = exec(s, `UPDATE datapunk_workflow.workflows SET concurrency = $2, schedule = justify_hours($3::interval),
+		err = extsql.Exec(s, `UPDATE datapunk_workflow.workflows SET concurrency = $2, schedule = justify_hours($3::interval),
 			next_run = CASE WHEN schedule = $3::interval THEN next_run ELSE now() + $3::interval END WHERE id = $1`, id, concurrency, schedule)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return nil, exec(s, "DELETE FROM datapunk_workflow.definitions WHERE workflow = $1", id)
+	return nil, extsql.Exec(s, "DELETE FROM datapunk_workflow.definitions WHERE workflow = $1", id)
 }
 
 // action is what a step does. Without any of these it only sleeps or joins.
@@ -157,7 +153,7 @@ func addStep(s ext.Session, id int64, args ext.Row) (any, error) {
 	if err := object.LockMentioned(s, a.sql, a.request); err != nil {
 		return nil, err
 	}
-	if err := exec(s, "UPDATE datapunk_workflow.workflows SET paused = paused WHERE id = $1", id); err != nil { // serializes definitions
+	if err := extsql.Exec(s, "UPDATE datapunk_workflow.workflows SET paused = paused WHERE id = $1", id); err != nil { // serializes definitions
 		return nil, err
 	}
 	rows, err := s.System(`WITH earlier AS (SELECT name FROM datapunk_workflow.definitions WHERE workflow = $1)
@@ -178,20 +174,20 @@ func addStep(s ext.Session, id int64, args ext.Row) (any, error) {
 	case position >= maxSteps:
 		return nil, pgerr.Newf(pgerr.ProgramLimitExceeded, "a workflow can have at most %d steps", maxSteps)
 	default:
-		return nil, exec(s, "INSERT INTO datapunk_workflow.definitions VALUES ($1, $2, $3, $4::text[], nullif($5, ''), nullif($6, ''), nullif($7, ''), $8, $9, $10, $11, $12, $13, $14)",
+		return nil, extsql.Exec(s, "INSERT INTO datapunk_workflow.definitions VALUES ($1, $2, $3, $4::text[], nullif($5, ''), nullif($6, ''), nullif($7, ''), $8, $9, $10, $11, $12, $13, $14)",
 			id, name, position+1, after, a.sql, a.url, a.request, s.Setting("search_path"), sleep, forEach, onlyIf, retries, delay, timeout)
 	}
 }
 
 func drop(s ext.Session, id int64, _ ext.Row) (any, error) {
-	if err := exec(s, "WITH w AS (DELETE FROM datapunk_workflow.workflows WHERE id = $1) DELETE FROM datapunk_workflow.definitions WHERE workflow = $1", id); err != nil {
+	if err := extsql.Exec(s, "WITH w AS (DELETE FROM datapunk_workflow.workflows WHERE id = $1) DELETE FROM datapunk_workflow.definitions WHERE workflow = $1", id); err != nil {
 		return nil, err
 	}
 	return nil, deleteRuns(s, "workflow = $1", id)
 }
 
 func pause(s ext.Session, id int64, _ ext.Row) (any, error) {
-	return nil, exec(s, "UPDATE datapunk_workflow.workflows SET paused = true WHERE id = $1", id)
+	return nil, extsql.Exec(s, "UPDATE datapunk_workflow.workflows SET paused = true WHERE id = $1", id)
 }
 
 func resume(s ext.Session, id int64, _ ext.Row) (any, error) {
@@ -199,5 +195,5 @@ func resume(s ext.Session, id int64, _ ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, exec(s, "UPDATE datapunk_workflow.workflows SET paused = false, installation = $2 WHERE id = $1", id, here)
+	return nil, extsql.Exec(s, "UPDATE datapunk_workflow.workflows SET paused = false, installation = $2 WHERE id = $1", id, here)
 }

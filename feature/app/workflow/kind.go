@@ -6,6 +6,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/object"
+	"datapunk/feature/internal/extsql"
 )
 
 var objectKinds = []ext.ObjectKind{{
@@ -46,7 +47,7 @@ var taskRules = ext.ObjectRules{Valid: []string{"due BETWEEN 'epoch' AND '9999-0
 
 // updateRuns passes a rename on to the runs under way, which have copies of the steps.
 func updateRuns(s ext.Session, before, after ext.Record) error {
-	return exec(s, `UPDATE datapunk_workflow.steps SET sql = nullif($6, ''), request = nullif($7, '')
+	return extsql.Exec(s, `UPDATE datapunk_workflow.steps SET sql = nullif($6, ''), request = nullif($7, '')
 		WHERE run IN (SELECT id FROM datapunk_workflow.runs WHERE workflow = $1::bigint AND state <> 'succeeded') AND state <> 'succeeded'
 			AND name = $2 AND search_path = $3 AND coalesce(sql, '') = $4 AND coalesce(request, '') = $5`,
 		before["workflow"], before["name"], before["search_path"], before["sql"], before["request"], after["sql"], after["request"])

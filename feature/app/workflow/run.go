@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/feature/internal/outbox"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
@@ -97,12 +98,12 @@ func (r run) advance() error {
 		if err != nil {
 			return err
 		} else if len(rows) == 0 {
-			return exec(r.s, `UPDATE datapunk_workflow.runs SET state = 'succeeded', ended = clock_timestamp()
+			return extsql.Exec(r.s, `UPDATE datapunk_workflow.runs SET state = 'succeeded', ended = clock_timestamp()
 				WHERE id = $1 AND NOT EXISTS (SELECT FROM datapunk_workflow.steps WHERE run = $1 AND state NOT IN ('succeeded', 'skipped'))`, r.id)
 		}
 		switch step, skip, items := rows[0].Text(0), rows[0].Bool(1), rows[0].Int(2); {
 		case skip:
-			err = exec(r.s, "UPDATE datapunk_workflow.steps SET state = 'skipped' WHERE run = $1 AND name = $2", r.id, step)
+			err = extsql.Exec(r.s, "UPDATE datapunk_workflow.steps SET state = 'skipped' WHERE run = $1 AND name = $2", r.id, step)
 		case rows[0][2] == nil || items > maxItems:
 			return r.fail(step, fmt.Sprintf("for_each needs an array of at most %d elements", maxItems))
 		case items == 0:
@@ -117,7 +118,7 @@ func (r run) advance() error {
 }
 
 func (r run) startStep(step string, items int64) error {
-	return exec(r.s, `WITH s AS (UPDATE datapunk_workflow.steps SET state = 'running', started = clock_timestamp(), items = $3
+	return extsql.Exec(r.s, `WITH s AS (UPDATE datapunk_workflow.steps SET state = 'running', started = clock_timestamp(), items = $3
 			WHERE run = $1 AND name = $2 RETURNING workflow, for_each, started + sleep AS due)
 		INSERT INTO datapunk_workflow.tasks (workflow, run, step, position, item, due)
 		SELECT workflow, $1, $2, n, CASE WHEN for_each IS NOT NULL THEN item END, due
@@ -127,21 +128,21 @@ func (r run) startStep(step string, items int64) error {
 
 // endStep replaces a step's tasks by its output.
 func (r run) endStep(step string) error {
-	return exec(r.s, `WITH t AS (DELETE FROM datapunk_workflow.tasks WHERE run = $1 AND step = $2 RETURNING position, output),
+	return extsql.Exec(r.s, `WITH t AS (DELETE FROM datapunk_workflow.tasks WHERE run = $1 AND step = $2 RETURNING position, output),
 			s AS (UPDATE datapunk_workflow.steps SET state = 'succeeded', ended = clock_timestamp() WHERE run = $1 AND name = $2 RETURNING for_each)
 		INSERT INTO datapunk_workflow.outputs SELECT $1, $2, CASE WHEN for_each IS NULL THEN outputs -> 0 ELSE outputs END
 		FROM s, (SELECT coalesce(jsonb_agg(output ORDER BY position), '[]') FROM t) o (outputs)`, r.id, step)
 }
 
 func (r run) fail(step, message string) error {
-	if err := exec(r.s, "UPDATE datapunk_workflow.steps SET state = 'failed', ended = clock_timestamp(), error = $3 WHERE run = $1 AND name = $2", r.id, step, message); err != nil {
+	if err := extsql.Exec(r.s, "UPDATE datapunk_workflow.steps SET state = 'failed', ended = clock_timestamp(), error = $3 WHERE run = $1 AND name = $2", r.id, step, message); err != nil {
 		return err
 	}
 	return r.stop("failed", step+": "+message)
 }
 
 func (r run) stop(state string, message any) error {
-	return exec(r.s, `WITH t AS (UPDATE datapunk_workflow.tasks SET due = NULL WHERE run = $1 AND due IS NOT NULL),
+	return extsql.Exec(r.s, `WITH t AS (UPDATE datapunk_workflow.tasks SET due = NULL WHERE run = $1 AND due IS NOT NULL),
 			s AS (UPDATE datapunk_workflow.steps SET state = 'cancelled', ended = clock_timestamp() WHERE run = $1 AND state = 'running')
 		UPDATE datapunk_workflow.runs SET state = $2, error = $3, ended = clock_timestamp() WHERE id = $1`, r.id, state, message)
 }
@@ -157,7 +158,7 @@ func (r run) retry() (bool, error) {
 	if r.state != "failed" && r.state != "cancelled" {
 		return false, nil
 	}
-	err := exec(r.s, `WITH s AS (UPDATE datapunk_workflow.steps SET state = CASE WHEN started IS NULL THEN 'waiting' ELSE 'running' END, ended = NULL
+	err := extsql.Exec(r.s, `WITH s AS (UPDATE datapunk_workflow.steps SET state = CASE WHEN started IS NULL THEN 'waiting' ELSE 'running' END, ended = NULL
 				WHERE run = $1 AND state IN ('failed', 'cancelled') RETURNING name, started + sleep AS due),
 			t AS (UPDATE datapunk_workflow.tasks SET due = s.due, failures = 0 FROM s WHERE run = $1 AND step = s.name AND output IS NULL)
 		UPDATE datapunk_workflow.runs SET state = 'running', error = NULL, ended = NULL WHERE id = $1`, r.id)
@@ -174,7 +175,7 @@ func deleteRuns(s ext.Session, condition string, args ...any) error {
 	if err != nil || rows[0][0] == nil {
 		return err
 	}
-	return exec(s, `WITH s AS (DELETE FROM datapunk_workflow.steps WHERE run = ANY ($1::bigint[])),
+	return extsql.Exec(s, `WITH s AS (DELETE FROM datapunk_workflow.steps WHERE run = ANY ($1::bigint[])),
 			t AS (DELETE FROM datapunk_workflow.tasks WHERE run = ANY ($1::bigint[]))
 		DELETE FROM datapunk_workflow.outputs WHERE run = ANY ($1::bigint[])`, rows[0][0])
 }

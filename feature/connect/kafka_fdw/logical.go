@@ -127,7 +127,7 @@ func (e encoding) convertString(f record.Field, depth int) (_ record.Field, err 
 		f.Text = connector.Bytea(b)
 	case e.column == types.Bytea:
 		err = errors.New("the encoding of the string is unknown: set binary.handling.mode to bytes")
-	case depth > 0 && connector.IsJSON(e.column):
+	case depth > 0 && types.IsJSON(e.column):
 		return parseValue(f.Text)
 	}
 	return f, err

@@ -76,7 +76,7 @@ func convert(v bson.RawValue, t *types.Type) (any, error) {
 	switch t = t.BaseType(); {
 	case v.IsZero() || v.Type == bson.TypeNull:
 		return nil, nil
-	case connector.IsJSON(t):
+	case types.IsJSON(t):
 		return extendedJSON(v)
 	case v.Type == bson.TypeArray && t.IsArray():
 		return convertArray(v.Array(), t)

@@ -40,7 +40,7 @@ func keyFields(columns []column) []string {
 
 // noteCollidingIDs collects the IDs that would collide with an _id: the values of other BSON types that become the same key, unless its column is JSON.
 func (c *collection) noteCollidingIDs(id bson.RawValue) {
-	if slices.ContainsFunc(c.columns, func(k column) bool { return k.Name == c.table.Key[0] && connector.IsJSON(k.Type.BaseType()) }) {
+	if slices.ContainsFunc(c.columns, func(k column) bool { return k.Name == c.table.Key[0] && types.IsJSON(k.Type.BaseType()) }) {
 		return
 	}
 	text, isString := id.StringValueOK()

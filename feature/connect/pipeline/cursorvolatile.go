@@ -104,13 +104,12 @@ func (v volatility) varies(e expr.Expr) (found bool) {
 	return found
 }
 
-func readsRow(e expr.Expr) (found bool) {
-	expr.Walk(e, func(e expr.Expr) bool {
-		switch e.(type) {
-		case *expr.Column, *expr.Subquery, *expr.Aggregate, *expr.Window:
-			found = true
-		}
-		return !found
-	})
-	return found
+func readsRow(e expr.Expr) bool {
+return expr.Contains(e, func(e expr.Expr) bool {
+switch e.(type) {
+case *expr.Column, *expr.Subquery, *expr.Aggregate, *expr.Window:
+return true
+}
+return false
+})
 }

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -67,10 +68,7 @@ func addCheck(s ext.Session, args ext.Row) (any, error) {
 
 // stored runs a query on the extension's tables, which are empty if they do not exist.
 func stored(s ext.Session, sql string, args ...any) ([]ext.Row, error) {
-	if installed, err := ext.Installed(s, extension); !installed {
-		return nil, err
-	}
-	return s.System(sql, args...)
+	return extsql.Stored(s, extension, sql, args...)
 }
 
 // check is a row of datapunk_quality.checks.

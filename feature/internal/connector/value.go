@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"datapunk/ingest/record"
-	"datapunk/types"
 	pgformat "datapunk/types/format"
 	"datapunk/types/jsonb"
 )
@@ -34,9 +33,6 @@ func Timestamp(t time.Time) string {
 	}
 	return t.Format(time.RFC3339Nano)
 }
-
-// IsJSON reports whether a type is json or jsonb.
-func IsJSON(t *types.Type) bool { return t.BaseType() == types.JSONB || t.BaseType() == types.JSON }
 
 // Field converts a Go value: nil, a bool, number, string, []byte, time.Time or json.RawMessage, or a []any or map[string]any of those.
 func Field(name string, value any) record.Field {

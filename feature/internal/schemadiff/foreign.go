@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/sql/conceal"
 )
@@ -57,7 +58,7 @@ func (m *model) userMapping(u *desc.UserMapping) {
 	o.definition, o.create, o.drop, o.needs = o.target, "CREATE "+o.target, "DROP "+o.target, needed(u.Needs())
 	switch {
 	case m.hidesSecrets():
-		masked := each(u.Options, func(option string) string {
+		masked := sliceutil.Map(u.Options, func(option string) string {
 			name, _ := m.splitOption(option)
 			return name + "=" + hidden
 		})
@@ -100,7 +101,7 @@ func (m *model) publishedTable(p *desc.PublicationTable) {
 	alter, member := "ALTER PUBLICATION "+publication, " TABLE ONLY "+m.relationName(p.Relation)
 	o.create, o.drop, o.needs = alter+" ADD"+member, alter+" DROP"+member, needed(p.Needs())
 	if len(p.Columns) > 0 {
-		o.create += " (" + list(each(p.Columns, func(n int16) string { return m.ident(table.ColumnName(n)) })...) + ")"
+		o.create += " (" + list(sliceutil.Map(p.Columns, func(n int16) string { return m.ident(table.ColumnName(n)) })...) + ")"
 	}
 	if p.Where != "" {
 		o.create += " WHERE (" + m.expression(p.Where, p.Relation) + ")"
@@ -124,7 +125,7 @@ func (m *model) subscription(s *desc.Subscription) {
 	if s.Slot != nil {
 		slot = literal(*s.Slot)
 	}
-	publications := " PUBLICATION " + list(each(s.Publications, m.ident)...)
+	publications := " PUBLICATION " + list(sliceutil.Map(s.Publications, m.ident)...)
 	options := list("slot_name = "+slot, "binary = "+boolean(s.Binary), "streaming = "+cmp.Or(textutil.When(s.Parallel, "parallel"), boolean(s.Stream)),
 		"disable_on_error = "+boolean(s.DisableOnError), "synchronous_commit = "+literal(cmp.Or(s.Commit, "off")), textutil.When(s.NoOrigin, "origin = none"),
 		textutil.When(s.AsTableOwner, "run_as_owner = false"), textutil.When(s.PasswordRequired, "password_required = true"), textutil.When(s.Failover, "failover = true"))

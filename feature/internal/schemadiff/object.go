@@ -185,12 +185,3 @@ func (o *object) replaceIfExtended(old *object) ([]string, bool) {
 func list(items ...string) string {
 	return strings.Join(slices.DeleteFunc(items, func(item string) bool { return item == "" }), ", ")
 }
-
-// each maps a slice to texts.
-func each[T any](items []T, text func(T) string) []string {
-	texts := make([]string, len(items))
-	for i, item := range items {
-		texts[i] = text(item)
-	}
-	return texts
-}

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/sql/redact"
 	"datapunk/types"
@@ -50,7 +51,7 @@ func (m *model) ident(name string) string { return m.quoting.Ident(name) }
 
 // dotted quotes the name of a setting or storage parameter.
 func (m *model) dotted(name string) string {
-	return strings.Join(each(strings.Split(name, "."), m.ident), ".")
+	return strings.Join(sliceutil.Map(strings.Split(name, "."), m.ident), ".")
 }
 
 func (m *model) qualified(schema types.OID, name string) string {
@@ -91,7 +92,7 @@ func (m *model) nameOf(class, oid types.OID) string {
 	if m.err = cmp.Or(m.err, err); o == nil {
 		return ""
 	}
-	names := each(o.Names[max(0, len(o.Names)-2):], m.ident)
+	names := sliceutil.Map(o.Names[max(0, len(o.Names)-2):], m.ident)
 	if class == desc.ClassOperator {
 		names[1] = o.Names[1]
 	}
@@ -157,7 +158,7 @@ func (m *model) setClause(setting string) (name, clause string) {
 		values = names
 	}
 	name = m.dotted(name)
-	return name, "SET " + name + " TO " + strings.Join(each(values, literal), ", ")
+	return name, "SET " + name + " TO " + strings.Join(sliceutil.Map(values, literal), ", ")
 }
 
 // dollarQuoted quotes a routine's body.

@@ -9,6 +9,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/sql/routine"
 	"datapunk/types"
@@ -76,7 +77,7 @@ func (m *model) function(f *desc.Function) {
 	o.create = "CREATE " + kind + " " + name + m.arguments(f, true)
 	switch {
 	case f.Aggregate != nil:
-		inputs := each(f.Args, func(a desc.Argument) string { return m.typeName(a.Type, -1) })
+		inputs := sliceutil.Map(f.Args, func(a desc.Argument) string { return m.typeName(a.Type, -1) })
 		o.acl.on = "FUNCTION " + name + "(" + list(inputs...) + ")"
 		o.create += " (" + m.aggregate(f) + ")"
 		return
@@ -136,7 +137,7 @@ func (m *model) transition(prefix string, t *desc.Transition) []string {
 
 func (m *model) eventTrigger(t *desc.EventTrigger) {
 	o := m.addPlain(t, "EVENT TRIGGER", t.Name, eventTriggerRank, t.Owner)
-	o.create = "CREATE " + o.target + " ON " + m.ident(t.Event) + textutil.When(len(t.Tags) > 0, " WHEN TAG IN ("+list(each(t.Tags, literal)...)+")") +
+	o.create = "CREATE " + o.target + " ON " + m.ident(t.Event) + textutil.When(len(t.Tags) > 0, " WHEN TAG IN ("+list(sliceutil.Map(t.Tags, literal)...)+")") +
 		" EXECUTE FUNCTION " + m.signature(t.Function)
 	if word := enabledWords[t.Enabled]; word != "" {
 		o.set("enabled", "ALTER "+o.target+" "+word, "ALTER "+o.target+" ENABLE")

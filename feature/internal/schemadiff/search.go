@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/index/fulltext/analyze"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -44,7 +45,7 @@ func (m *model) searchConfig(c *desc.SearchConfig) {
 	o.needs = append(o.needs, desc.ID{Class: desc.ClassTSParser, OID: c.Parser})
 	for _, kind := range slices.Sorted(maps.Keys(c.Dictionaries)) {
 		token := m.ident(analyze.Kinds[kind-1][0])
-		dictionaries := each(c.Dictionaries[kind], func(oid types.OID) string { return m.nameOf(desc.ClassTSDictionary, oid) })
+		dictionaries := sliceutil.Map(c.Dictionaries[kind], func(oid types.OID) string { return m.nameOf(desc.ClassTSDictionary, oid) })
 		o.set("mapping "+token, "ALTER "+o.target+" ALTER MAPPING FOR "+token+" WITH "+list(dictionaries...), "ALTER "+o.target+" DROP MAPPING FOR "+token)
 	}
 }

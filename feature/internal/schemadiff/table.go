@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/types"
 )
@@ -65,7 +66,7 @@ func (m *model) table(r *desc.Relation) {
 		o.after = append(o.after, desc.ID{Class: desc.ClassType, OID: r.OfType})
 	}
 	if r.Bound == nil && len(r.Parents) > 0 {
-		body += " INHERITS (" + list(each(r.Parents, m.relationName)...) + ")"
+		body += " INHERITS (" + list(sliceutil.Map(r.Parents, m.relationName)...) + ")"
 	}
 	var fixed string
 	if r.Partition != nil {
@@ -221,7 +222,7 @@ func (m *model) policies(r *desc.Relation) {
 		o := m.addOnTable(desc.ID{Class: desc.ClassPolicy, OID: p.OID}, "POLICY", p.Name, r.OID, triggerRank)
 		o.needs = needed(p.Depends)
 		o.create = "CREATE " + o.target + textutil.When(p.Restrictive, " AS RESTRICTIVE") + " FOR " + commands[p.Command] + " TO " +
-			cmp.Or(list(each(p.Roles, m.roleName)...), "PUBLIC")
+			cmp.Or(list(sliceutil.Map(p.Roles, m.roleName)...), "PUBLIC")
 		if p.Using != "" {
 			o.create += " USING (" + m.expression(p.Using, r.OID) + ")"
 		}

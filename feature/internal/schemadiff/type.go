@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/charset"
@@ -31,7 +32,7 @@ func (m *model) userType(t *desc.Type) {
 	case t.Base != nil:
 		m.baseType(o, t.Base)
 	default:
-		o.shape = each(t.Labels, func(l types.Label) string { return literal(l.Name) })
+		o.shape = sliceutil.Map(t.Labels, func(l types.Label) string { return literal(l.Name) })
 		o.create += " AS ENUM (" + list(o.shape...) + ")"
 		o.alter = o.addLabels
 	}

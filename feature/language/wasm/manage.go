@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/format"
@@ -93,15 +93,10 @@ func installOptions(s ext.Session, args ext.Row) (p plugin, err error) {
 	if limit, ok := args[3].(time.Duration); ok {
 		p.Time = limit
 	}
-	if p.Directories, err = elements(s, args[4]); err == nil {
-		p.Hosts, err = elements(s, args[5])
+	if p.Directories, err = extsql.Elements(s, args[4]); err == nil {
+		p.Hosts, err = extsql.Elements(s, args[5])
 	}
 	return p, err
-}
-
-func elements(s ext.Session, textArray any) (list []string, err error) {
-	rows, err := s.System("SELECT unnest($1::text[])", textArray)
-	return sliceutil.Map(rows, func(row ext.Row) string { return row.Text(0) }), err
 }
 
 func drop(s ext.Session, args ext.Row) (any, error) {

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
 	"datapunk/sql/parser"
@@ -99,10 +100,7 @@ var indexesView = ext.View{OID: 15728, Name: "auto_indexes", Grantee: ext.ReadAl
 // stored returns the Rows function of a view over the extension's tables, which may not exist.
 func stored(sql string) func(ext.Session, func(string) bool) ([]ext.Row, error) {
 	return func(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
-		if installed, err := ext.Installed(s, extension); !installed {
-			return nil, err
-		}
-		return s.System(sql)
+		return extsql.Stored(s, extension, sql)
 	}
 }
 

@@ -2,6 +2,7 @@ package console
 
 import (
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -37,10 +38,7 @@ var savedQueries = ext.View{OID: 15240, Name: "saved_queries", Grantee: ext.Publ
 	}}
 
 func ifInstalled(s ext.Session, sql string, args ...any) ([]ext.Row, error) {
-	if installed, err := ext.Installed(s, extension); !installed {
-		return nil, err
-	}
-	return s.System(sql, args...)
+	return extsql.Stored(s, extension, sql, args...)
 }
 
 func save(s ext.Session, args ext.Row) (any, error) {

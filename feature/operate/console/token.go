@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/internal/maputil"
 )
 
 const (
@@ -58,10 +59,7 @@ func (t *tokens) issue(c ext.Credentials) string {
 	oldest, count := &login{Credentials: c, expires: now.Add(t.lifetime)}, 0
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.byHash == nil {
-		t.byHash = map[[sha256.Size]byte]*login{}
-	}
-	t.byHash[sha256.Sum256([]byte(token))] = oldest
+	maputil.Put(&t.byHash, sha256.Sum256([]byte(token)), oldest)
 	for _, l := range t.byHash {
 		if l.User != c.User {
 			continue

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/ext/object"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -37,10 +38,7 @@ var policiesView = ext.View{OID: 15676, Name: "tiering_policies", Grantee: ext.P
 	}}
 
 func policyRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
-	if installed, err := ext.Installed(s, extension); !installed {
-		return nil, err
-	}
-	return s.System(`SELECT c.oid, after::text, tablespace, schedule, pg_get_userbyid(owner)::text
+	return extsql.Stored(s, extension, `SELECT c.oid, after::text, tablespace, schedule, pg_get_userbyid(owner)::text
 		FROM datapunk_tiering.policies JOIN pg_class c ON c.oid = relation ORDER BY id`)
 }
 

@@ -137,9 +137,7 @@ func (g graph) prune(limit int) (removed []*commit) {
 			} else if !keep[hash] {
 				replacements, lostFirst = c.Parents, lostFirst || i == 0 && (c.Orphan || len(c.Parents) == 0)
 			}
-			for _, parent := range replacements {
-				kept = sliceutil.AppendUnique(kept, parent)
-			}
+				kept = sliceutil.AppendUnique(kept, replacements...)
 		}
 		return kept, lostFirst
 	}

@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/visible"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
@@ -89,10 +90,7 @@ func (c *contract) same(other *contract) bool {
 
 // stored runs a query on the extension's tables, which are empty if they do not exist.
 func stored(s ext.Session, sql string, args ...any) ([]ext.Row, error) {
-	if installed, err := ext.Installed(s, extension); !installed {
-		return nil, err
-	}
-	return s.System(sql, args...)
+	return extsql.Stored(s, extension, sql, args...)
 }
 
 // list returns all contracts, or the one of a name.

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/object"
+	"datapunk/feature/internal/extsql"
 	"datapunk/feature/schema/branch"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
@@ -68,10 +69,7 @@ func afterDDL(s ext.Session, c *ext.DDLCommand) error {
 
 // stored runs a query on the extension's tables, which are empty if they do not exist.
 func stored(s ext.Session, sql string, args ...any) ([]ext.Row, error) {
-	if installed, err := ext.Installed(s, extension); !installed {
-		return nil, err
-	}
-	return s.System(sql, args...)
+	return extsql.Stored(s, extension, sql, args...)
 }
 
 // attempt returns the first row of a query whose failure leaves the transaction usable.

@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/executor/ddl"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/textutil"
 	"datapunk/sql/function"
@@ -228,7 +229,7 @@ func setTriggers(s ext.Session, root types.OID, wanted bool) error {
 		}
 		set(r, truncateTrigger, "TRUNCATE", "STATEMENT")
 	}
-	return administer(s, statements...)
+	return extsql.RunAsSuperuser(s, statements...)
 }
 
 // onlyCompressed reports whether a table was rewritten once, with its rows unchanged, and was or is compressed.

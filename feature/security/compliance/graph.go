@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/feature/schema/branch"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -133,7 +134,7 @@ func (g *graph) visit(t *table, lock string) error {
 	if err := checkUnfiltered(g.catalog, g.s.User().OID, t.Relation); err != nil {
 		return err
 	}
-	err := administer(g.s, "LOCK "+t.scan+" IN "+lock+" MODE")
+	err := extsql.RunAsSuperuser(g.s, "LOCK "+t.scan+" IN "+lock+" MODE")
 	if err == nil {
 		g.catalog, err = g.s.Catalog()
 	}

@@ -24,18 +24,6 @@ var holdFunctions = []ext.BuiltinFunction{
 	{OID: 15335, Name: "release_legal_hold", Impl: ext.Function(releaseHold), Comment: "Ends the holds of a name.", Parameters: []ext.Parameter{holdName}},
 }
 
-// administer runs statements that involve no user's code as the superuser.
-func administer(s ext.Session, statements ...string) error {
-	return s.As(desc.Superuser, func() error {
-		for _, sql := range statements {
-			if _, err := s.Run(ext.Query{SQL: sql}); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
 // lockHolds serializes the changes of holds.
 func lockHolds(s ext.Session) error {
 	if err := needReadCommitted(s, "changing a legal hold"); err != nil {

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/textutil"
 	"datapunk/sql/function"
@@ -87,7 +88,7 @@ func addPolicy(s ext.Session, regclass, age, column string, every time.Duration)
 	if err := s.Install(extension); err != nil {
 		return err
 	}
-	if err := administer(s, "LOCK "+scanOf(c, r)+" IN ACCESS SHARE MODE"); err != nil {
+	if err := extsql.RunAsSuperuser(s, "LOCK "+scanOf(c, r)+" IN ACCESS SHARE MODE"); err != nil {
 		return err
 	}
 	rows, err := s.System(`INSERT INTO datapunk_compliance.policies VALUES (DEFAULT, $1::oid, $2::oid, $3, $4::interval, $5, $6) ON CONFLICT DO NOTHING RETURNING id`,

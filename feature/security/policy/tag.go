@@ -15,6 +15,7 @@ import (
 	"datapunk/catalog/mask"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/feature/security/anon"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -125,7 +126,7 @@ func edit(s ext.Session, tag string, change func(*editor) error) error {
 	if err != nil {
 		return err
 	}
-	return run(s, append(e.statements, "SECURITY LABEL FOR "+label.PolicyProvider+" ON TABLE "+tableName+" IS "+ext.QuoteLiteral(string(text)))...)
+	return extsql.RunAsSuperuser(s, append(e.statements, "SECURITY LABEL FOR "+label.PolicyProvider+" ON TABLE "+tableName+" IS "+ext.QuoteLiteral(string(text)))...)
 }
 
 // load locks the policies, and copies them.
@@ -137,7 +138,7 @@ func (e *editor) load(s ext.Session) (err error) {
 	if _, table := label.Policies(e.catalog); table == nil {
 		statements = []string{"CREATE SCHEMA IF NOT EXISTS " + label.PolicySchema, "CREATE TABLE " + tableName + " ()"}
 	}
-	if err := run(s, statements...); err != nil {
+	if err := extsql.RunAsSuperuser(s, statements...); err != nil {
 		return err
 	}
 	if e.catalog, err = s.Catalog(); err != nil {
@@ -148,17 +149,6 @@ func (e *editor) load(s ext.Session) (err error) {
 	maps.Copy(e.Masks, stored.Masks)
 	maps.Copy(e.Grants, stored.Grants)
 	return nil
-}
-
-func run(s ext.Session, statements ...string) error {
-	return s.As(desc.Superuser, func() error {
-		for _, sql := range statements {
-			if _, err := s.Run(ext.Query{SQL: sql}); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
 }
 
 func (e *editor) removeGrant(name string) {

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/types/safesql"
 )
@@ -28,13 +29,13 @@ func unforced(s ext.Session, c catalog.Snapshot, t *desc.Relation, fn func() err
 		return fn()
 	}
 	alter := safesql.Format("ALTER TABLE %s", ext.RelationName(c, t)).String()
-	if err := run(s, alter+" NO FORCE ROW LEVEL SECURITY"); err != nil {
+	if err := extsql.Run(s, alter+" NO FORCE ROW LEVEL SECURITY"); err != nil {
 		return err
 	}
 	if err := fn(); err != nil {
 		return err
 	}
-	return run(s, alter+" FORCE ROW LEVEL SECURITY")
+	return extsql.Run(s, alter+" FORCE ROW LEVEL SECURITY")
 }
 
 // convert writes a column's plaintext, which the trigger encrypts if there is a new rule. A restored table has ciphertext already.
@@ -63,7 +64,7 @@ func convert(s ext.Session, c catalog.Snapshot, t *desc.Relation, before, after 
 			return err
 		}
 	}
-	return run(s, "ANALYZE "+table) // the statistics have samples of the old values
+	return extsql.Run(s, "ANALYZE "+table) // the statistics have samples of the old values
 }
 
 func notConverted(t *desc.Relation) error {

@@ -15,6 +15,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/ext/secret"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
 	"datapunk/types/format"
@@ -122,15 +123,6 @@ func validateRules(c *ext.DDLCommand, t *desc.Relation) error {
 	return nil
 }
 
-func run(s ext.Session, statements ...string) error {
-	for _, sql := range statements {
-		if _, err := s.Run(ext.Query{SQL: sql}); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // restoring reports whether the label probably comes from a dump, which has the trigger, the view and the keys further on.
 // The column is encrypted in either case.
 func restoring(s ext.Session) bool { return s.Setting("check_function_bodies") == "off" }
@@ -147,7 +139,7 @@ func relabel(s ext.Session, c *ext.DDLCommand, t *desc.Relation, column int) err
 		}
 	}
 	err := s.As(t.Owner, func() error {
-		if err := run(s, safesql.Format("LOCK %s", ext.RelationName(c.After, t)).String()); err != nil {
+		if err := extsql.Run(s, safesql.Format("LOCK %s", ext.RelationName(c.After, t)).String()); err != nil {
 			return err
 		}
 		if err := syncTrigger(s, c.After, t); err != nil {
@@ -184,7 +176,7 @@ func sealTriggers(c catalog.Snapshot, t *desc.Relation) (names []string) {
 
 func dropTriggers(s ext.Session, c catalog.Snapshot, t *desc.Relation, names []string) error {
 	for _, name := range names {
-		if err := run(s, safesql.Format("DROP TRIGGER %s ON %s", safesql.Ident(name), ext.RelationName(c, t)).String()); err != nil {
+		if err := extsql.Run(s, safesql.Format("DROP TRIGGER %s ON %s", safesql.Ident(name), ext.RelationName(c, t)).String()); err != nil {
 			return err
 		}
 	}
@@ -202,7 +194,7 @@ func syncTrigger(s ext.Session, c catalog.Snapshot, t *desc.Relation) error {
 	case restoring(s):
 		name += fmt.Sprintf("_%x", randomBytes(s, 4))
 	}
-	return run(s, triggerStatements(table, name)...)
+	return extsql.Run(s, triggerStatements(table, name)...)
 }
 
 func triggerStatements(table, name string) []string {
@@ -232,10 +224,10 @@ func syncView(s ext.Session, c catalog.Snapshot, t *desc.Relation) error {
 			return err
 		}
 		if ours != nil {
-			if wanted && s.Try(func() error { return run(s, "CREATE OR REPLACE "+definition) }) == nil {
+			if wanted && s.Try(func() error { return extsql.Run(s, "CREATE OR REPLACE "+definition) }) == nil {
 				return nil
 			}
-			if err := run(s, "DROP VIEW "+view); err != nil {
+			if err := extsql.Run(s, "DROP VIEW "+view); err != nil {
 				return err
 			}
 		}
@@ -243,5 +235,5 @@ func syncView(s ext.Session, c catalog.Snapshot, t *desc.Relation) error {
 	if !wanted {
 		return nil
 	}
-	return run(s, "CREATE "+definition, "GRANT SELECT ON "+view+" TO PUBLIC")
+	return extsql.Run(s, "CREATE "+definition, "GRANT SELECT ON "+view+" TO PUBLIC")
 }

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/ext/secret"
+	"datapunk/feature/internal/extsql"
 	"datapunk/types/safesql"
 )
 
@@ -43,7 +44,7 @@ func moveLabels(s ext.Session, c *ext.DDLCommand) (catalog.Snapshot, error) {
 	move := labelMoveOf(s)
 	move.active = true
 	defer func() { move.active = false }()
-	if err := s.As(desc.Superuser, func() error { return run(s, statements...) }); err != nil {
+	if err := s.As(desc.Superuser, func() error { return extsql.Run(s, statements...) }); err != nil {
 		return nil, err
 	}
 	return s.Catalog()

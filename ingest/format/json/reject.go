@@ -8,6 +8,7 @@ import (
 	"datapunk/ingest/format/spelling"
 	"datapunk/ingest/format/tolerate"
 	"datapunk/internal/pgerr"
+	"datapunk/types"
 	"datapunk/types/jsonb"
 	"datapunk/types/vector"
 )
@@ -128,7 +129,7 @@ func (t *table) inputTexts(record []byte) (map[string]*string, error) {
 			continue
 		}
 		text := format.Literal(c.Type, value)
-		if texts[c.Name] = &text; isJSON(c.Type) {
+		if texts[c.Name] = &text; types.IsJSON(c.Type) {
 			text = string(jsonb.AppendText(nil, value))
 		} else if jsonb.KindOf(value) == jsonb.String && t.spellings.Columns[i].Class != spelling.None {
 			switch standard, err := t.spellings.Standard(i, []byte(text), nil); {

@@ -188,7 +188,7 @@ func (r *rows) set(column int, out *vector.Vector, i int, value []byte) (err err
 			return err
 		}
 	}
-	if isJSON(c.Type) {
+	if types.IsJSON(c.Type) {
 		if err := pgformat.CheckText(value); err != nil {
 			return err
 		}
@@ -252,5 +252,3 @@ func short(b []byte) []byte {
 	}
 	return bytes.ToValidUTF8(b, []byte("?"))
 }
-
-func isJSON(t *types.Type) bool { return t.BaseType() == types.JSONB || t.BaseType() == types.JSON }

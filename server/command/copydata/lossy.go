@@ -42,7 +42,7 @@ func appendLossless(line []byte, env *Env, column string, v *vector.Vector, row 
 	if loss == "" {
 		return env.AppendJSON(line, v, row)
 	}
-	if isJSON(v.Type) {
+	if types.IsJSON(v.Type) {
 		return nil, errLoss(column, loss).WithHint("Use CSV or Parquet, which keep it. To write it as NULL, select nullif(value::jsonb, 'null').")
 	}
 	text, err := pgformat.Text(nil, (&format.Request{Values: env.Values}).Neutral(), v, row)
@@ -54,11 +54,9 @@ func appendLossless(line []byte, env *Env, column string, v *vector.Vector, row 
 	return env.AppendJSON(line, literal, 0)
 }
 
-func isJSON(t *types.Type) bool { return t.BaseType() == types.JSON || t.BaseType() == types.JSONB }
-
 func mayLose(t *types.Type) bool {
 	t = t.BaseType()
-	return t.IsArray() || t.Kind == types.Composite || isJSON(t)
+	return t.IsArray() || t.Kind == types.Composite || types.IsJSON(t)
 }
 
 // lossAt describes what a value loses, or returns "". The writer reports one that cannot be decoded.
@@ -69,7 +67,7 @@ func lossAt(env *Env, v *vector.Vector, row int, asJSON bool) (loss string) {
 	case t.IsArray():
 		if _, dims, _ := array.Header(v.Bytes(row)); slices.ContainsFunc(dims, func(d array.Dim) bool { return d.Lower != 1 }) {
 			return "an array whose lower bound the format does not keep"
-		} else if asJSON && len(dims) > 1 && (isJSON(t.Elem) || t.Elem.BaseType().IsArray()) {
+		} else if asJSON && len(dims) > 1 && (types.IsJSON(t.Elem) || t.Elem.BaseType().IsArray()) {
 			return "an array whose dimensions the format does not distinguish from its elements"
 		}
 		if mayLose(t.Elem) {

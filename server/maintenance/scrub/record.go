@@ -57,10 +57,8 @@ func Open(ctx context.Context, h Host) (*Scrubber, error) {
 
 // load reads the record, or begins one.
 func (s *Scrubber) load(ctx context.Context) error {
-	session := s.Node.DB.NewSession()
-	defer session.Close()
-	txn := session.Begin(kv.TxnOptions{ReadOnly: true})
-	defer txn.Rollback()
+txn, end := kv.Begin(s.Node.DB, kv.TxnOptions{ReadOnly: true})
+defer end()
 	if stored, err := txn.Latest(ctx, recordKey()); err == nil && json.Unmarshal(stored.Value, &s.record) == nil && s.record.Verified != nil {
 		return nil
 	}
@@ -94,10 +92,8 @@ func (s *Scrubber) save(ctx context.Context) {
 	if !s.dirty {
 		return
 	}
-	session := s.Node.DB.NewSession()
-	defer session.Close()
-	txn := session.Begin(kv.TxnOptions{Local: true})
-	defer txn.Rollback()
+txn, end := kv.Begin(s.Node.DB, kv.TxnOptions{Local: true})
+defer end()
 	value, err := json.Marshal(s.record)
 	if err == nil {
 		err = txn.Put(recordKey(), value)

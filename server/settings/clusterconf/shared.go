@@ -50,9 +50,7 @@ func (s *Shared) Apply(c Change) {
 	for _, name := range c.Remove {
 		delete(s.Values, name)
 	}
-	for name, value := range c.Set {
-		s.Values[name] = value
-	}
+maps.Copy(s.Values, c.Set)
 }
 
 // undoneBy reports whether a change would add or remove a line that its edit has not touched.

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 )
 
@@ -65,7 +66,7 @@ func (a account) reserve(ctx context.Context, day string, tokens int64) error {
 // adjust corrects a reservation.
 func (a account) adjust(ctx context.Context, day string, tokens int64) error {
 	return a.transact(ctx, func(s ext.Session) error {
-		return exec(s, "UPDATE pgml.token_ledger SET tokens = tokens + $3 WHERE role = $1::regrole AND day = $2::date", a.role, day, tokens)
+		return extsql.Exec(s, "UPDATE pgml.token_ledger SET tokens = tokens + $3 WHERE role = $1::regrole AND day = $2::date", a.role, day, tokens)
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
 )
@@ -136,6 +137,6 @@ func (c *column) recordFailure(s ext.Session, row pendingRow, cause error) error
 	if count[0].Int(0) >= maxErrors {
 		return pgerr.Newf(pgerr.ProgramLimitExceeded, "%d rows have failed", maxErrors).WithHint("See pgml.embedding_errors.")
 	}
-	return exec(s, "INSERT INTO pgml.embedding_errors VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING",
+	return extsql.Exec(s, "INSERT INTO pgml.embedding_errors VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING",
 		c.id, row.digest, c.table.OID, row.shownKey, ext.ErrorText(cause))
 }

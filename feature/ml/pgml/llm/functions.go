@@ -2,6 +2,7 @@ package llm
 
 import (
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
@@ -48,18 +49,12 @@ func embedArray(s ext.Session, args ext.Row) (rows []ext.Row, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	texts, err := elements(s, args.Text(1))
+	texts, err := extsql.Elements(s, args.Text(1))
 	if err != nil {
 		return nil, err
 	}
 	answers, err := c.answer(s.Context(), texts)
 	return sliceutil.Map(answers, func(answer any) ext.Row { return ext.Row{answer} }), err
-}
-
-// elements returns those of a text[], with "" for null.
-func elements(s ext.Session, array string) (list []string, _ error) {
-	rows, err := s.System("SELECT unnest($1::text[])", array)
-	return sliceutil.Map(rows, func(row ext.Row) string { return row.Text(0) }), err
 }
 
 func transform(ext.Session, ext.Row) (any, error) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/feature/ml/pgml/registry"
 	"datapunk/internal/background"
 	"datapunk/types"
@@ -41,7 +42,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 
 // prune forgets dropped columns, and old errors, whose rows are then tried again. It must not keep the job runner waiting.
 func prune(s ext.Session) error {
-	return exec(s, `WITH dropped AS (DELETE FROM pgml.embedding_jobs WHERE id IN (
+	return extsql.Exec(s, `WITH dropped AS (DELETE FROM pgml.embedding_jobs WHERE id IN (
 			SELECT id FROM pgml.embedding_jobs WHERE id NOT IN (SELECT oid FROM pg_trigger) FOR UPDATE SKIP LOCKED))
 		DELETE FROM pgml.embedding_errors WHERE (id, digest) IN (SELECT id, digest FROM pgml.embedding_errors
 			WHERE failed_at < now() - interval '1 hour' OR id NOT IN (SELECT oid FROM pg_trigger) FOR UPDATE SKIP LOCKED)`)
@@ -78,7 +79,7 @@ func (w worker) run(ctx context.Context, _ ext.JobRun) (string, error) {
 }
 
 func (w worker) setError(s ext.Session, message any) error {
-	return exec(s, "UPDATE pgml.embedding_jobs SET error = $2 WHERE id = $1::oid AND installation <> '' AND error IS DISTINCT FROM $2", w.id, message)
+	return extsql.Exec(s, "UPDATE pgml.embedding_jobs SET error = $2 WHERE id = $1::oid AND installation <> '' AND error IS DISTINCT FROM $2", w.id, message)
 }
 
 // transact runs fn as the table's owner, with the column's current definition and primary key.

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/feature/ml/pgml/registry"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
@@ -74,7 +75,7 @@ func createEmbedding(s ext.Session, args ext.Row) (any, error) {
 }
 
 func (c *column) setSources(s ext.Session, array string) error {
-	names, err := elements(s, array)
+	names, err := extsql.Elements(s, array)
 	if len(names) == 0 {
 		return cmp.Or[error](err, pgerr.New(pgerr.InvalidParameterValue, "source_columns must not be empty"))
 	}
@@ -143,7 +144,7 @@ func dropEmbedding(s ext.Session, c *column) error {
 // pause leaves a job of no installation, so that datapunk.health can tell the column from a restored one.
 func pause(s ext.Session, c *column) error {
 	s.OnCommit(s.Host().Jobs().Reload)
-	return exec(s, "INSERT INTO pgml.embedding_jobs VALUES ($1::oid, '') ON CONFLICT (id) DO UPDATE SET installation = '', error = NULL", c.id)
+	return extsql.Exec(s, "INSERT INTO pgml.embedding_jobs VALUES ($1::oid, '') ON CONFLICT (id) DO UPDATE SET installation = '', error = NULL", c.id)
 }
 
 // resume also has failed rows tried again.
@@ -153,7 +154,7 @@ func resume(s ext.Session, c *column) error {
 		return err
 	}
 	s.OnCommit(s.Host().Jobs().Reload)
-	return exec(s, `WITH retried AS (DELETE FROM pgml.embedding_errors WHERE id = $1::oid)
+	return extsql.Exec(s, `WITH retried AS (DELETE FROM pgml.embedding_errors WHERE id = $1::oid)
 		INSERT INTO pgml.embedding_jobs VALUES ($1, $2) ON CONFLICT (id) DO UPDATE SET installation = $2, error = NULL`, c.id, here)
 }
 

@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/feature/internal/mergehook"
 	"datapunk/feature/ml/pgml/registry"
 	"datapunk/types"
@@ -31,7 +32,7 @@ func startMerged(s ext.Session, before, after catalog.Snapshot) (err error) {
 			err = resume(s, c)
 		default:
 			s.OnCommit(s.Host().Jobs().Reload)
-			err = exec(s, "UPDATE pgml.embedding_jobs SET id = $2::oid WHERE id = $1::oid", previous[t.Name], t.OID)
+			err = extsql.Exec(s, "UPDATE pgml.embedding_jobs SET id = $2::oid WHERE id = $1::oid", previous[t.Name], t.OID)
 		}
 		if err != nil {
 			return err

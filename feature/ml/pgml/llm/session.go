@@ -22,12 +22,6 @@ func asRole(ctx context.Context, h ext.Host, database string, role *desc.Role, f
 // keySettings let keys travel as text.
 var keySettings = []string{"datestyle=iso", "extra_float_digits=1"}
 
-// exec runs one of the extension's own statements.
-func exec(s ext.Session, sql string, args ...any) error {
-	_, err := s.System(sql, args...)
-	return err
-}
-
 // query runs a statement as the current role, which sees all rows of its own tables.
 func query(s ext.Session, sql string, args ...any) (rows []ext.Row, err error) {
 	_, err = s.Run(ext.Query{SQL: sql, Args: args, Unforced: true, Each: func(row ext.Row) error { rows = append(rows, row); return nil }})

@@ -255,5 +255,5 @@ func (g *Geometry) RingCurves() []*Geometry {
 	if g.Type == CurvePolygon {
 		return g.Parts
 	}
-	return convert(g.Rings, g.NewLine)
+	return sliceutil.Map(g.Rings, g.NewLine)
 }

@@ -1,6 +1,10 @@
 package geo
 
-import "github.com/peterstace/simplefeatures/geom"
+import (
+	"github.com/peterstace/simplefeatures/geom"
+
+	"datapunk/internal/sliceutil"
+)
 
 // Simple converts the X and Y of g.Linear() for simplefeatures. It does not validate.
 func (g *Geometry) Simple() geom.Geometry {
@@ -12,21 +16,13 @@ func (g *Geometry) Simple() geom.Geometry {
 	case Polygon:
 		return simplePolygon(g).AsGeometry()
 	case MultiPoint:
-		return geom.NewMultiPoint(convert(g.Parts, simplePoint)).AsGeometry()
+		return geom.NewMultiPoint(sliceutil.Map(g.Parts, simplePoint)).AsGeometry()
 	case MultiLineString:
-		return geom.NewMultiLineString(convert(g.Parts, simpleLine)).AsGeometry()
+		return geom.NewMultiLineString(sliceutil.Map(g.Parts, simpleLine)).AsGeometry()
 	case MultiPolygon:
-		return geom.NewMultiPolygon(convert(g.Parts, simplePolygon)).AsGeometry()
+		return geom.NewMultiPolygon(sliceutil.Map(g.Parts, simplePolygon)).AsGeometry()
 	}
-	return geom.NewGeometryCollection(convert(g.Parts, (*Geometry).Simple)).AsGeometry()
-}
-
-func convert[A, B any](list []A, f func(A) B) []B {
-	out := make([]B, len(list))
-	for i, a := range list {
-		out[i] = f(a)
-	}
-	return out
+	return geom.NewGeometryCollection(sliceutil.Map(g.Parts, (*Geometry).Simple)).AsGeometry()
 }
 
 func simplePoint(g *Geometry) geom.Point {
@@ -37,7 +33,9 @@ func simplePoint(g *Geometry) geom.Point {
 }
 
 func simpleLine(g *Geometry) geom.LineString { return simplePath(g.Points) }
-func simplePolygon(g *Geometry) geom.Polygon { return geom.NewPolygon(convert(g.Rings, simplePath)) }
+func simplePolygon(g *Geometry) geom.Polygon {
+	return geom.NewPolygon(sliceutil.Map(g.Rings, simplePath))
+}
 
 func simplePath(path []Coord) geom.LineString {
 	flat := make([]float64, 0, 2*len(path))
@@ -57,13 +55,13 @@ func FromSimple(s geom.Geometry, srid int32) *Geometry {
 	case geom.TypeLineString:
 		return l.NewLine(fromSequence(s.DumpCoordinates()))
 	case geom.TypePolygon:
-		return l.NewPolygon(convert(s.MustAsPolygon().Coordinates(), fromSequence)...)
+		return l.NewPolygon(sliceutil.Map(s.MustAsPolygon().Coordinates(), fromSequence)...)
 	case geom.TypeMultiPoint:
-		return l.New(MultiPoint, convert(s.Dump(), part)...)
+		return l.New(MultiPoint, sliceutil.Map(s.Dump(), part)...)
 	case geom.TypeMultiLineString:
-		return l.New(MultiLineString, convert(s.Dump(), part)...)
+		return l.New(MultiLineString, sliceutil.Map(s.Dump(), part)...)
 	case geom.TypeMultiPolygon:
-		return l.New(MultiPolygon, convert(s.Dump(), part)...)
+		return l.New(MultiPolygon, sliceutil.Map(s.Dump(), part)...)
 	}
 	g, all := l.New(Collection), s.MustAsGeometryCollection()
 	for i := range all.NumGeometries() {

@@ -3,6 +3,8 @@ package plane
 import (
 	"math"
 	"slices"
+
+	"datapunk/internal/sliceutil"
 )
 
 // Noise is the cluster of a geometry that belongs to none.
@@ -12,7 +14,7 @@ const Noise = -1
 func (j *Job) DBSCAN(list []*geometry, eps float64, minPoints int) []int {
 	j.Reserve(2 * float64(len(list)))
 	requireFinite(collection(list))
-	shapes := mapped(list, j.Prepare)
+	shapes := sliceutil.Map(list, j.Prepare)
 	t := newTree(shapes, (*Shape).extent)
 	near := func(i, k int) bool {
 		if a, b := list[i].Points, list[k].Points; len(a) == 1 && len(b) == 1 {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 )
 
 // Mesh is a Delaunay triangulation.
@@ -94,7 +95,7 @@ func (m *Mesh) edges() []arrow {
 
 // Edges returns the edges as lines.
 func (m *Mesh) Edges() []*geometry {
-	return mapped(m.edges(), func(e arrow) *geometry { return line([]coord{m.sites[min(e[0], e[1])], m.sites[max(e[0], e[1])]}) })
+	return sliceutil.Map(m.edges(), func(e arrow) *geometry { return line([]coord{m.sites[min(e[0], e[1])], m.sites[max(e[0], e[1])]}) })
 }
 
 // Triangles returns the triangles, as geometries of type t.

@@ -107,7 +107,7 @@ func Normalize(g *geometry) *geometry {
 	if len(g.Rings) > 0 {
 		slices.SortFunc(g.Rings[1:], func(a, b []coord) int { return comparePaths(b, a) })
 	}
-	g.Parts = mapped(g.Parts, Normalize)
+	g.Parts = sliceutil.Map(g.Parts, Normalize)
 	slices.SortFunc(g.Parts, func(a, b *geometry) int { return compareGeometries(b, a) })
 	return g
 }
@@ -134,7 +134,7 @@ func (j *Job) RemoveRepeated(g *geometry, tolerance float64) *geometry {
 		}
 		points := sortedSet(Vertices(p))
 		moved := j.representatives(points, math.Nextafter(tolerance, math.Inf(1)))
-		p.Parts = mapped(slices.DeleteFunc(points, func(c coord) bool { _, ok := moved[key(c)]; return ok }), p.NewPoint)
+		p.Parts = sliceutil.Map(slices.DeleteFunc(points, func(c coord) bool { _, ok := moved[key(c)]; return ok }), p.NewPoint)
 	}
 	repeats := func(a, b coord) bool { return a == b || tolerance > 0 && Dist(a, b) <= tolerance }
 	return Rewrite(g, func(path []coord, ring int) []coord {
@@ -193,7 +193,7 @@ func (j *Job) Snap(g, target *geometry, tolerance float64) *geometry {
 		var near []int
 		j.each(t, bounds(line(path)).grow(tolerance), func(i int) { near = append(near, i) })
 		slices.Sort(near)
-		return j.snapPath(path, mapped(near, func(i int) coord { return targets[i] }), tolerance)
+		return j.snapPath(path, sliceutil.Map(near, func(i int) coord { return targets[i] }), tolerance)
 	}
 	for _, p := range Extract(g, geo.Point) {
 		p.Points = snap(p.Points, -1)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 )
 
 // loop is a simple ring of half-edges.
@@ -71,7 +72,7 @@ func (g *graph) faces(selected func(h int32) bool) (polygons []*geometry) {
 	if len(holes) == 0 {
 		return polygons
 	}
-	t, areas, shells := newTree(polygons, bounds), mapped(polygons, Area), make([]*Shape, len(polygons))
+	t, areas, shells := newTree(polygons, bounds), sliceutil.Map(polygons, Area), make([]*Shape, len(polygons))
 	for _, hole := range holes {
 		owner, least := byWalk[hole.walk], math.Inf(1)
 		if owner == nil {

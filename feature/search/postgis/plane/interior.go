@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 )
 
 // RandomPoints returns n points that are uniformly distributed over the polygons of g, by rejection sampling.
@@ -13,8 +14,8 @@ func (j *Job) RandomPoints(g *geometry, n int, random *rand.Rand) (points []*geo
 	const maxTries = 1 << 24
 	requireFinite(g)
 	j.Reserve(float64(n))
-	shapes, total := mapped(Extract(g, geo.Polygon), Prepare), 0.0
-	shares := mapped(shapes, func(s *Shape) float64 { total += math.Abs(Area(s.Geometry)); return total })
+	shapes, total := sliceutil.Map(Extract(g, geo.Polygon), Prepare), 0.0
+	shares := sliceutil.Map(shapes, func(s *Shape) float64 { total += math.Abs(Area(s.Geometry)); return total })
 	if total == 0 {
 		failf("zero area input polygon")
 	}

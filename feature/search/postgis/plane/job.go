@@ -77,14 +77,6 @@ func (j *Job) Linear(g *geometry) *geometry {
 	return g.Linear()
 }
 
-func mapped[A, B any](list []A, f func(A) B) []B {
-	out := make([]B, len(list))
-	for i, a := range list {
-		out[i] = f(a)
-	}
-	return out
-}
-
 func indexes(n int) []int {
 	list := make([]int, n)
 	for i := range list {

@@ -94,7 +94,7 @@ func (j *Job) SharedPaths(a, b *geometry) *geometry {
 		w.addPath(path, 1, label{weight: 1, line: true})
 	}
 	g := j.arrange(w)
-	return layoutXYZ(a).New(geo.Collection, mapped([]bool{true, false}, func(same bool) *geometry {
+	return layoutXYZ(a).New(geo.Collection, sliceutil.Map([]bool{true, false}, func(same bool) *geometry {
 		return a.New(geo.MultiLineString, g.lines(func(h int32) bool {
 			of := g.edges[h/2].of
 			return of[0].line && of[1].line && (of[1].weight >= 0) == same
@@ -118,12 +118,12 @@ func BoundaryOf(g *geometry) *geometry {
 	case g.Type == geo.CurvePolygon:
 		return g.New(geo.MultiCurve, g.Parts...)
 	case g.Dimension() == 2:
-		return assemble(g.Layout, mapped(g.Rings, g.NewLine), geo.MultiLineString)
+		return assemble(g.Layout, sliceutil.Map(g.Rings, g.NewLine), geo.MultiLineString)
 	case g.Dimension() == 0:
 		return g.New(g.Type)
 	}
 	n := newNetwork(g)
-	ends, unpaired := mapped(indexes(2*len(n.paths)), n.at), map[coord]bool{}
+	ends, unpaired := sliceutil.Map(indexes(2*len(n.paths)), n.at), map[coord]bool{}
 	place := func(c coord) coord { c.M = 0; return c }
 	for _, c := range ends {
 		unpaired[place(c)] = !unpaired[place(c)]

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 )
 
 // Op is a set operation.
@@ -40,7 +41,7 @@ func (g *graph) overlay(op Op) []*geometry {
 	kept := func(h int32) bool { return op.keeps(in(h, 0), in(h, 1)) }
 	parts := g.region(face)
 	for _, p := range parts {
-		p.Rings = mapped(p.Rings, func(ring []coord) []coord { return Scroll(ring, 1) })
+		p.Rings = sliceutil.Map(p.Rings, func(ring []coord) []coord { return Scroll(ring, 1) })
 	}
 	parts = append(parts, g.lines(func(h int32) bool { return !byFace(h) && kept(h) })...)
 	var points []coord
@@ -53,7 +54,7 @@ func (g *graph) overlay(op Op) []*geometry {
 			points = append(points, n.coord)
 		}
 	}
-	return append(parts, mapped(sortedSet(points), point)...)
+	return append(parts, sliceutil.Map(sortedSet(points), point)...)
 }
 
 // Overlay computes a set operation, on a grid if its size is positive. Z is interpolated, and M is dropped.
@@ -135,7 +136,7 @@ func (j *Job) UnaryUnion(g *geometry, grid float64) *geometry {
 	polygons := Extract(g, geo.Polygon)
 	others := append(Extract(g, geo.Point), Extract(g, geo.LineString)...)
 	if len(polygons) > 1 {
-		polygons = Extract(collection(mapped(polygons, j.untangle)), geo.Polygon)
+		polygons = Extract(collection(sliceutil.Map(polygons, j.untangle)), geo.Polygon)
 		polygons = j.cascade(polygons, newTree(polygons, bounds))
 	}
 	if len(others) == 0 {
@@ -161,7 +162,7 @@ func (j *Job) cascade(polygons []*geometry, t *tree) (apart []*geometry) {
 	if t.split() {
 		parts = append(j.cascade(polygons, &t.halves[0]), j.cascade(polygons, &t.halves[1])...)
 	} else {
-		parts = mapped(t.items, func(it item) *geometry { return polygons[it.id] })
+		parts = sliceutil.Map(t.items, func(it item) *geometry { return polygons[it.id] })
 	}
 	var near []*geometry
 	for _, p := range parts {
@@ -180,7 +181,7 @@ func (j *Job) ReducePrecision(g *geometry, grid float64) *geometry {
 	case !(grid > 0):
 		return g
 	case g.Type == geo.Collection:
-		parts := mapped(g.Parts, func(p *geometry) *geometry { return j.ReducePrecision(p, grid) })
+		parts := sliceutil.Map(g.Parts, func(p *geometry) *geometry { return j.ReducePrecision(p, grid) })
 		return layoutXYZ(g).New(g.Type, slices.DeleteFunc(parts, (*geometry).Empty)...)
 	case Polygonal(g.Type):
 		return j.UnaryUnion(g, grid)

@@ -3,6 +3,8 @@ package plane
 import (
 	"math"
 	"slices"
+
+	"datapunk/internal/sliceutil"
 )
 
 // pen draws a raw offset curve.
@@ -123,7 +125,7 @@ func (p *pen) fillDents(path []coord) []coord {
 		}
 		kept = append(kept, i)
 	}
-	return mapped(kept, func(i int) coord { return path[i] })
+	return sliceutil.Map(kept, func(i int) coord { return path[i] })
 }
 
 func (p *pen) joins(path []coord) {

@@ -10,6 +10,7 @@ import (
 	"github.com/peterstace/simplefeatures/geom"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/testsize"
 )
 
@@ -25,7 +26,7 @@ type generator struct {
 const lattice, rotatedLattice, scattered = 0, 1, 2
 
 func (r *generator) path(n int) []coord {
-	return mapped(indexes(n), func(int) coord {
+	return sliceutil.Map(indexes(n), func(int) coord {
 		x, y := float64(r.IntN(7)), float64(r.IntN(7))
 		switch r.style {
 		case rotatedLattice:
@@ -52,7 +53,7 @@ func (r *generator) area() *geometry {
 
 func (r *generator) any() *geometry {
 	for {
-		g := []*geometry{r.tangle(3 + r.IntN(4)), line(r.path(2 + r.IntN(4))), collection(mapped(r.path(2), point))}[r.IntN(5)%3]
+		g := []*geometry{r.tangle(3 + r.IntN(4)), line(r.path(2 + r.IntN(4))), collection(sliceutil.Map(r.path(2), point))}[r.IntN(5)%3]
 		if r.Validate(g, false) == nil {
 			return g
 		}
@@ -72,7 +73,7 @@ func (r *generator) valid(g *geometry) *geometry {
 
 func expect(ok bool, what any, inputs ...*geometry) {
 	if !ok {
-		failf("%v: %q", what, mapped(inputs, wkt))
+		failf("%v: %q", what, sliceutil.Map(inputs, wkt))
 	}
 }
 
@@ -213,7 +214,7 @@ func TestNearlyCollinearEdgesSettle(t *testing.T) {
 	testsize.Slow(t)
 	property(t, func(r *generator) {
 		g := r.area()
-		copies := mapped(indexes(4), func(int) *geometry { return r.Segmentize(g.Clone(), .3+r.Float64()) })
+		copies := sliceutil.Map(indexes(4), func(int) *geometry { return r.Segmentize(g.Clone(), .3+r.Float64()) })
 		expect(math.Abs(Area(r.valid(r.UnaryUnion(collection(copies), 0)))-Area(g)) < 1e-9, "area", g)
 	})
 }
@@ -297,7 +298,7 @@ func TestConcaveHullOfPolygons(t *testing.T) {
 func TestMesh(t *testing.T) {
 	testsize.Slow(t)
 	property(t, func(r *generator) {
-		g := collection(mapped(r.path(5+r.IntN(20)), point))
+		g := collection(sliceutil.Map(r.path(5+r.IntN(20)), point))
 		m := r.Triangulate(g, 0)
 		expect(math.Abs(Area(collection(m.Triangles(geo.Polygon)))-Area(ConvexHull(g))) < 1e-9, "triangles", g)
 		expect(r.Covers(Prepare(r.valid(r.ConcaveHull(g, r.Float64(), true))), Prepare(g)), "concave hull", g)
@@ -324,7 +325,7 @@ func TestInterrupt(t *testing.T) {
 }
 
 func wavyDisk(n int, x float64) *geometry {
-	return polygon(mapped(indexes(n+1), func(i int) coord {
+	return polygon(sliceutil.Map(indexes(n+1), func(i int) coord {
 		angle := 2 * math.Pi * float64(i%n) / float64(n)
 		radius := 100 + 5*math.Sin(50*angle)
 		return coord{X: x + radius*math.Cos(angle), Y: radius * math.Sin(angle)}

@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 )
 
 // Axis names an ordinate.
@@ -144,7 +145,7 @@ func between(path []coord, axis Axis, low, high float64) (pieces [][]coord) {
 func Between(g *geometry, axis Axis, low, high float64) *geometry {
 	var parts []*geometry
 	for p := range g.Leaves() {
-		parts = append(parts, mapped(between(p.Points, axis, low, high), pointOrLine)...)
+		parts = append(parts, sliceutil.Map(between(p.Points, axis, low, high), pointOrLine)...)
 		face := Rewrite(polygon(p.Rings...), func(ring []coord, i int) []coord {
 			if ring = slices.Concat(between(ring, axis, low, high)...); len(ring) > 0 {
 				ring = slices.Compact(append(ring, ring[0]))
@@ -185,13 +186,13 @@ func LocateAlong(g *geometry, m, offset float64) *geometry {
 		}
 		points = append(points, slices.Compact(found)...)
 	}
-	return g.New(geo.MultiPoint, mapped(points, g.NewPoint)...)
+	return g.New(geo.MultiPoint, sliceutil.Map(points, g.NewPoint)...)
 }
 
 // ClosestApproach returns when two trajectories, whose M is the time, are nearest. The distance is infinite if they share no time.
 func ClosestApproach(a, b []coord) (time, distance float64) {
 	timeOf := func(c coord) float64 { return c.M }
-	p, q := Ruler{a, mapped(a, timeOf), last(a).M}, Ruler{b, mapped(b, timeOf), last(b).M}
+	p, q := Ruler{a, sliceutil.Map(a, timeOf), last(a).M}, Ruler{b, sliceutil.Map(b, timeOf), last(b).M}
 	times := slices.DeleteFunc(slices.Concat(p.marks, q.marks), func(t float64) bool { return t < max(a[0].M, b[0].M) || t > min(p.Length, q.Length) })
 	slices.Sort(times)
 	distance = math.Inf(1)

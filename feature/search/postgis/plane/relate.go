@@ -1,6 +1,9 @@
 package plane
 
-import "datapunk/feature/search/postgis/geo"
+import (
+	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
+)
 
 // BoundaryRule says which end points of lines are their boundary.
 type BoundaryRule int
@@ -158,7 +161,7 @@ func trim(g *geometry, r rect) *geometry {
 		if !bounds(p).meets(r) {
 			continue
 		}
-		out.Parts = append(out.Parts, g.NewPolygon(mapped(p.Rings, func(ring []coord) []coord {
+		out.Parts = append(out.Parts, g.NewPolygon(sliceutil.Map(p.Rings, func(ring []coord) []coord {
 			if len(ring) >= largeRing {
 				if short := trimRing(ring, r); clockwise(short) == clockwise(ring) {
 					return short

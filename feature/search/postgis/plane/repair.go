@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 )
 
 // Repair is the options of MakeValid.
@@ -15,7 +16,7 @@ type Repair struct {
 // MakeValid returns g if it is valid, or else a valid geometry with its linework. It changes g.
 func (j *Job) MakeValid(g *geometry, how Repair) *geometry {
 	if g.Type == geo.Collection {
-		return layoutXYZ(g).New(g.Type, mapped(g.Parts, func(p *geometry) *geometry { return j.MakeValid(p, how) })...)
+		return layoutXYZ(g).New(g.Type, sliceutil.Map(g.Parts, func(p *geometry) *geometry { return j.MakeValid(p, how) })...)
 	}
 	for p := range g.Leaves() {
 		p.Points = slices.DeleteFunc(p.Points, func(c coord) bool { return !finite(c) })
@@ -96,7 +97,7 @@ func (j *Job) repairStructure(g *geometry) (parts []*geometry) {
 			continue
 		}
 		w := lineworkOf(shell.Geometry)
-		for _, hole := range mapped(p.Rings[1:], fill) {
+		for _, hole := range sliceutil.Map(p.Rings[1:], fill) {
 			if j.Intersects(shell, Prepare(hole)) {
 				w.add(hole, 1)
 			} else {

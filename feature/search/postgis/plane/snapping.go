@@ -3,6 +3,8 @@ package plane
 import (
 	"math"
 	"slices"
+
+	"datapunk/internal/sliceutil"
 )
 
 func (w linework) vertices() []coord {
@@ -71,7 +73,7 @@ func (j *Job) snapRound(w linework, scale float64) linework {
 	for _, c := range cuts {
 		hot = append(hot, c.at)
 	}
-	hot, cuts = sortedSet(mapped(hot, round)), nil
+	hot, cuts = sortedSet(sliceutil.Map(hot, round)), nil
 	j.anyPair(edges, newTree(hot, func(c coord) rect { return spot(c).grow(.5) }), func(i, k int) bool {
 		if entersPixel(w[i].a, w[i].b, spot(hot[k]).grow(.5)) {
 			j.Reserve(1)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 )
 
 func (j *Job) clip(g *geometry, r rect, grid float64) *geometry {
@@ -104,7 +105,7 @@ func (j *Job) Split(g, blade *geometry) *geometry {
 		case blade.Type == geo.Collection:
 			failf("Splitting a Line by a %s is unsupported", blade.Type)
 		case blade.Dimension() == 0:
-			out.Parts = append(out.Parts, mapped(j.splitAtPoints(p.Points, Vertices(blade)), g.NewLine)...)
+			out.Parts = append(out.Parts, sliceutil.Map(j.splitAtPoints(p.Points, Vertices(blade)), g.NewLine)...)
 		default:
 			out.Parts, out.M = append(out.Parts, j.splitByLines(p, blade)...), false
 		}
@@ -159,12 +160,12 @@ func (j *Job) WrapX(g *geometry, x, amount float64) *geometry {
 	case amount == 0 || !(r.x0 < x && x < r.x1) && !g.Type.HasParts():
 		return shift(g)
 	case g.Type.HasParts():
-		g.Parts = mapped(g.Parts, func(p *geometry) *geometry { return j.WrapX(p, x, amount) })
+		g.Parts = sliceutil.Map(g.Parts, func(p *geometry) *geometry { return j.WrapX(p, x, amount) })
 		if slices.ContainsFunc(g.Parts, func(p *geometry) bool { return !g.Type.Allows(p.Type) }) {
 			g.Type = geo.Collection
 		}
 		return g
 	}
 	blade := layoutXY(g).NewLine([]coord{{X: x, Y: r.y0 - 1}, {X: x, Y: r.y1 + 1}})
-	return j.UnaryUnion(g.Collect(mapped(j.Split(g, blade).Parts, shift)), 0)
+	return j.UnaryUnion(g.Collect(sliceutil.Map(j.Split(g, blade).Parts, shift)), 0)
 }

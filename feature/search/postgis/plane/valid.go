@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/feature/search/postgis/geo"
+	"datapunk/internal/sliceutil"
 )
 
 // Flaw is why a geometry is invalid.
@@ -173,5 +174,5 @@ func (j *Job) IsSimple(g *geometry) bool {
 		}
 		return !j.anyContact(g, func(s, t strand, at coord, touch bool) bool { return !touch || !isEnd(s, at) || !isEnd(t, at) })
 	}
-	return !slices.ContainsFunc(append(mapped(g.Rings, line), g.Parts...), func(p *geometry) bool { return !j.IsSimple(p) })
+	return !slices.ContainsFunc(append(sliceutil.Map(g.Rings, line), g.Parts...), func(p *geometry) bool { return !j.IsSimple(p) })
 }
