@@ -10,8 +10,7 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
@@ -123,7 +122,7 @@ func (d *definitions) event(r run) (*event, error) {
 		job: fmt.Sprintf("%s.%s", outputs[0].Name, strings.ReplaceAll(strings.ToLower(r.write.command), " ", "_"))}
 	var err error
 	e.body, err = json.Marshal(jsonObject{"eventType": "COMPLETE", "eventTime": r.at.UTC().Format(time.RFC3339Nano), "producer": producer,
-		"schemaURL": specURL + "2-0-2/OpenLineage.json#/$defs/RunEvent", "run": jsonObject{"runId": uuid.Must(uuid.NewV7())},
+		"schemaURL": specURL + "2-0-2/OpenLineage.json#/$defs/RunEvent", "run": jsonObject{"runId": uuid.NewV7()},
 		"job": jsonObject{"namespace": namespace, "name": e.job, "facets": jsonObject{
 			"jobType": facet("2-0-4", "JobTypeJobFacet", jsonObject{"processingType": "BATCH", "integration": "DATAPUNK", "jobType": jobType})}},
 		"inputs": append([]dataset{}, inputs...), "outputs": outputs})

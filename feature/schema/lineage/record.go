@@ -5,8 +5,7 @@ import (
 	"crypto/sha256"
 	"maps"
 	"slices"
-
-	"github.com/google/uuid"
+	"uuid"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -292,7 +291,7 @@ func (r *recorder) PrePrepare() error {
 	for _, p := range r.pending {
 		for _, e := range p.write.records {
 			if id == "" {
-				id = uuid.NewString()
+				id = uuid.NewV4().String()
 			}
 			e.LastRun, e.Prepared = s.Host().Now(), id
 			records = append(records, e)
