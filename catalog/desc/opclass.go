@@ -84,20 +84,10 @@ func (c *OperatorClass) Needs() []Need {
 
 // FunctionFor returns the family's loose support function with the given number for type t, or 0.
 func (f *OperatorFamily) FunctionFor(number int16, t types.OID) types.OID {
-	for _, m := range f.Functions {
-		if m.Number == number && m.Left == t && m.Right == t {
-			return m.Object
-		}
-	}
-	return 0
+	return sliceutil.First(f.Functions, func(m FamilyMember) bool { return m.Number == number && m.Left == t && m.Right == t }).Object
 }
 
 // Function returns the class's support function with the given number, or 0.
 func (c *OperatorClass) Function(number int16) types.OID {
-	for _, m := range c.Functions {
-		if m.Number == number {
-			return m.Object
-		}
-	}
-	return 0
+	return sliceutil.First(c.Functions, func(m FamilyMember) bool { return m.Number == number }).Object
 }

@@ -3,6 +3,7 @@ package system
 import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -37,12 +38,7 @@ func DefineProcedure(oid types.OID, grants []desc.Grant, comment string) {
 
 // builtinGrants returns the initial privileges on a built-in object.
 func builtinGrants(id desc.ID) []desc.Grant {
-	for _, m := range builtins.members {
-		if m.On == id {
-			return m.Grants
-		}
-	}
-	return nil
+	return sliceutil.First(builtins.members, func(m desc.InitialGrants) bool { return m.On == id }).Grants
 }
 
 // fallbackExtension is the OID of a row that pg_extension has only while the database lacks plpgsql.

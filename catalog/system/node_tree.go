@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -35,10 +36,9 @@ func queryTree(r *desc.Relation, needs []desc.Need, targets []string) string {
 			named = append(named, n.On.OID)
 		}
 	}
-	var tables []string
-	for _, oid := range named {
-		tables = append(tables, fmt.Sprintf("{RANGETBLENTRY :rtekind 0 :relid %d :lateral false}", oid))
-	}
+	tables := sliceutil.Map(named, func(oid types.OID) string {
+		return fmt.Sprintf("{RANGETBLENTRY :rtekind 0 :relid %d :lateral false}", oid)
+	})
 	return "({QUERY :canSetTag true :rtable " + treeList(tables) + " :targetList " + treeList(targets) + " :stmt_len 0})"
 }
 

@@ -11,6 +11,8 @@ import (
 	"unsafe"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/internal/sliceutil"
 )
 
 type column struct {
@@ -24,11 +26,7 @@ type cell struct {
 }
 
 func cells(values [][]byte) []cell {
-	row := make([]cell, len(values))
-	for i, v := range values {
-		row[i] = cell{string(v), v == nil}
-	}
-	return row
+	return sliceutil.Map(values, func(v []byte) cell { return cell{string(v), v == nil} })
 }
 
 // table is a receiver that keeps the last result in memory.

@@ -61,12 +61,7 @@ func joinsOf(c catalog.Snapshot) []join {
 
 // Unfollowed returns a table whose changes an aggregate misses because its owner lacks TRIGGER on it, or nil.
 func Unfollowed(c catalog.Snapshot, aggregate types.OID) *desc.Relation {
-	for _, j := range joinsOf(c) {
-		if j.denied && j.log.Dataflow.View == aggregate {
-			return j.table
-		}
-	}
-	return nil
+	return sliceutil.First(joinsOf(c), func(j join) bool { return j.denied && j.log.Dataflow.View == aggregate }).table
 }
 
 // Reads returns 0, 1 or 2 for how often the query of a view names a source or its chunks, including through plain views.

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/rowcodec"
@@ -61,9 +62,6 @@ func (s *sample) batch(rows []int32, inputs []int16) (_ *vector.Batch, sel []int
 	n := s.table.Fitting(stored, inputs, nil)
 	b := vector.NewBatch(s.table.Types, n)
 	b.N, sel = n, vector.Sequence(nil, n)
-	out := make([]*vector.Vector, len(inputs))
-	for k, number := range inputs {
-		out[k] = b.Cols[number-1]
-	}
+	out := sliceutil.Map(inputs, func(number int16) *vector.Vector { return b.Cols[number-1] })
 	return b, sel, s.table.DecodeRows(s.values, stored, sel, inputs, out)
 }

@@ -9,6 +9,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -295,11 +296,7 @@ const (
 )
 
 func texts(list []int32) []string {
-	out := make([]string, len(list))
-	for i, n := range list {
-		out[i] = strconv.Itoa(int(n))
-	}
-	return out
+	return sliceutil.Map(list, func(n int32) string { return strconv.Itoa(int(n)) })
 }
 
 // demanded is what an operator demands of a set.

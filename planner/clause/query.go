@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -125,12 +126,7 @@ func PlainTargets(q *logical.Query) bool {
 
 // TIDColumn returns the ID of a table's ctid column, or 0.
 func TIDColumn(f *logical.TableRef) expr.ColumnID {
-	for _, c := range f.Cols {
-		if c.Number == -1 {
-			return c.ID
-		}
-	}
-	return 0
+	return sliceutil.First(f.Cols, func(c logical.Col) bool { return c.Number == -1 }).ID
 }
 
 // WithoutOrder returns a copy of a query without ORDER BY, which does not matter to EXISTS and IN.

@@ -96,10 +96,7 @@ func canFilterBelow(q *logical.Query, e expr.Expr) bool {
 // above.
 func pushBranches(q *logical.Query, positions map[expr.ColumnID]int, visible []logical.Target,
 	conds []expr.Expr) (*logical.Query, []expr.Expr) {
-	cols := make([]logical.Col, len(visible))
-	for i, t := range visible {
-		cols[i] = logical.Col{ID: t.ID, Name: t.Name}
-	}
+	cols := sliceutil.Map(visible, func(t logical.Target) logical.Col { return logical.Col{ID: t.ID, Name: t.Name} })
 	var down, rest, from []expr.Expr // from has the original of each predicate in down
 	for _, c := range conds {
 		if moved, ok := translatePredicate(c, positions, func(i int) expr.Expr {

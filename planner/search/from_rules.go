@@ -2,6 +2,7 @@ package search
 
 import (
 	"datapunk/internal/optimization"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/subquery"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -69,10 +70,7 @@ func (s *Search) pullUp(t joinTree) (joinTree, error) {
 // substitutePulledUp replaces the columns of pulled-up subqueries in the predicates. Later rules may modify the new
 // list in place.
 func (s *Search) substitutePulledUp(t joinTree) (joinTree, error) {
-	conds := make([]expr.Expr, len(t.conds))
-	for i, c := range t.conds {
-		conds[i] = s.subqueries.Substitute(c)
-	}
+	conds := sliceutil.Map(t.conds, func(c expr.Expr) expr.Expr { return s.subqueries.Substitute(c) })
 	t.conds = conds
 	return t, nil
 }

@@ -10,6 +10,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/server/incremental/dataflow"
 	"datapunk/sql/logical"
@@ -173,9 +174,7 @@ func (m Maintainer) build(view types.OID, empty bool, fill func(catalog.Snapshot
 func needsOf(s catalog.Snapshot, d *desc.Dataflow) (needs []*logical.Need) {
 	for _, f := range d.Feeds {
 		need := &logical.Need{Relation: f.Table, Level: s.Level(), Privilege: desc.Select}
-		for _, n := range f.Columns {
-			need.Columns = append(need.Columns, logical.ColumnNeed{Column: n, Privilege: desc.Select})
-		}
+		need.Columns = sliceutil.Map(f.Columns, func(n int16) logical.ColumnNeed { return logical.ColumnNeed{Column: n, Privilege: desc.Select} })
 		needs = append(needs, need)
 	}
 	return needs

@@ -9,6 +9,7 @@ import (
 	"datapunk/executor/distribution"
 	"datapunk/executor/table"
 	"datapunk/index/column"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/numeric"
@@ -44,8 +45,8 @@ func (e *Node) withholdOldSegments(ctx context.Context) error {
 	if e.Segments.Storages() == nil {
 		return nil
 	}
-txn, end := kv.Begin(e.DB, kv.TxnOptions{ReadOnly: true})
-defer end()
+	txn, end := kv.Begin(e.DB, kv.TxnOptions{ReadOnly: true})
+	defer end()
 	for rows, owner := range e.Stats.StorageOwners() {
 		t := e.Segments.Newest(rows)
 		if t == nil {
@@ -78,10 +79,7 @@ func (e *Node) FindZeros(ctx context.Context, snapshot catalog.Snapshot, r *desc
 	}
 	var size uint64 // at least the number of rows that it has ever had at once
 	err = e.readTable(ctx, e.DB, snapshot.Database(), r.OID, func(txn kv.Txn, view kv.View, t *table.Table) error {
-		cols := make([]*vector.Vector, len(exposed))
-		for k, n := range exposed {
-			cols[k] = vector.New(t.Types[n-1], 1)
-		}
+		cols := sliceutil.Map(exposed, func(n int16) *vector.Vector { return vector.New(t.Types[n-1], 1) })
 		search := func(rows int) {
 			for k, v := range cols {
 				if !slices.Contains(zeros, exposed[k]) && mayBeWrong(v, rows) {

@@ -6,15 +6,16 @@ import (
 	"strconv"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // Expr binds an expression over the columns in scope.
@@ -641,9 +642,5 @@ func Location(n *pg.Node) int32 {
 }
 
 func locations(nodes []*pg.Node) []int32 {
-	out := make([]int32, len(nodes))
-	for i, n := range nodes {
-		out[i] = Location(n)
-	}
-	return out
+	return sliceutil.Map(nodes, Location)
 }

@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"slices"
+
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -171,12 +173,9 @@ func (rs *overloadResolver) consistent(c candidate, args []*types.Type) bool {
 	if alone && f.elem != nil && isArray(f.elem) {
 		return false
 	}
-	for _, d := range c.args {
-		if d == types.AnyCompatibleNonArray && f.common != nil && isArray(f.common) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(c.args, func(d *types.Type) bool {
+		return d == types.AnyCompatibleNonArray && f.common != nil && isArray(f.common)
+	})
 }
 
 // Resolve returns the actual type of a function's polymorphic type t in a call.

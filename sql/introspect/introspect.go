@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/fdw"
 	"datapunk/sql/stmtenv"
@@ -187,11 +188,7 @@ func (n Inspector) CatalogRow(snapshot catalog.Snapshot, table, object types.OID
 	if len(rows) == 0 {
 		return nil
 	}
-	out := make([]*vector.Vector, len(batch.Cols))
-	for i, c := range batch.Cols {
-		out[i] = vector.NewConst(c, int(rows[0]))
-	}
-	return out
+	return sliceutil.Map(batch.Cols, func(c *vector.Vector) *vector.Vector { return vector.NewConst(c, int(rows[0])) })
 }
 
 // FileNode implements function.Names.

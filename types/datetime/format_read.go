@@ -339,9 +339,7 @@ func (t *templateReader) field(n *node, i, extra int) (err error) {
 		}
 	case "MM":
 		_, err = t.integer(&t.mm, 2, i)
-	case "DDD":
-		_, err = t.integer(&t.ddd, 3, i)
-	case "IDDD":
+	case "DDD", "IDDD":
 		_, err = t.integer(&t.ddd, 3, i)
 	case "DD":
 		_, err = t.integer(&t.dd, 2, i)

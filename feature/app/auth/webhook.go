@@ -11,6 +11,7 @@ import (
 
 	"datapunk/feature/app/api"
 	"datapunk/feature/internal/httpsend"
+	"datapunk/internal/sliceutil"
 )
 
 // Requests to hooks are signed as the specification Standard Webhooks describes.
@@ -38,10 +39,9 @@ func webhookKeys(secrets string) (keys [][]byte, err error) {
 
 func signWebhook(keys [][]byte, id string, now time.Time, body string) http.Header {
 	timestamp := strconv.FormatInt(now.Unix(), 10)
-	var signatures []string
-	for _, key := range keys {
-		signatures = append(signatures, "v1,"+base64.StdEncoding.EncodeToString(sum(key, id+"."+timestamp+"."+body)))
-	}
+	signatures := sliceutil.Map(keys, func(key []byte) string {
+		return "v1," + base64.StdEncoding.EncodeToString(sum(key, id+"."+timestamp+"."+body))
+	})
 	return http.Header{"Content-Type": {"application/json"}, "Webhook-Id": {id}, "Webhook-Timestamp": {timestamp},
 		"Webhook-Signature": {strings.Join(signatures, " ")}}
 }

@@ -9,6 +9,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/app/api"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -104,12 +105,7 @@ func (c *channel) events(s ext.Session, snapshot catalog.Snapshot, exposed []str
 // keyIdentity returns the columns of a table's replica identity if that is its primary key. Clients then get no other old values, and an
 // update has no others.
 func keyIdentity(table *desc.Relation) []int16 {
-	for _, u := range table.Uniques {
-		if u.Primary && table.Replica != 'f' && table.Replica != 'i' {
-			return u.Columns
-		}
-	}
-	return nil
+	return sliceutil.First(table.Uniques, func(u desc.Unique) bool { return u.Primary && table.Replica != 'f' && table.Replica != 'i' }).Columns
 }
 
 // data returns the payload for one of the view's bindings, or nil if that does not get the event.

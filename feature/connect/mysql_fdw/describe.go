@@ -10,6 +10,7 @@ import (
 	"datapunk/feature/internal/remote"
 	"datapunk/ingest/mysqltype"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -77,12 +78,8 @@ func (wrapper) Describe(env *function.Env, t *fdw.Table, user types.OID) (*fdw.R
 	if err != nil {
 		return nil, err
 	}
-	for _, local := range t.Columns {
-		r.Columns = append(r.Columns, find(columns, local).as(local, nullsPartialDates(t)))
-	}
-	for _, k := range primaryKey(columns) {
-		r.RowID = append(r.RowID, fdw.RemoteColumn{Name: quote(k.name), Fetch: k.keyFetch()})
-	}
+	r.Columns = sliceutil.Map(t.Columns, func(local fdw.Column) fdw.RemoteColumn { return find(columns, local).as(local, nullsPartialDates(t)) })
+	r.RowID = sliceutil.Map(primaryKey(columns), func(k column) fdw.RemoteColumn { return fdw.RemoteColumn{Name: quote(k.name), Fetch: k.keyFetch()} })
 	if !remote.Bool(t.ServerOptions, "use_remote_estimate", t.AnalyzedRows == 0) {
 		return r, nil
 	}

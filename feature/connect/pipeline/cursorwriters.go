@@ -11,6 +11,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/internal/remote"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/fdw"
 	"datapunk/types"
 )
@@ -83,9 +84,9 @@ func (x *tableSource) listTransactions(s ext.Session) (list []remote.Transaction
 		return x.listRemote(s, snapshot, []*desc.Relation{source})
 	}
 	rows, err := s.System(remote.OpenTransactionsSQL)
-	for _, r := range rows {
-		list = append(list, remote.Transaction{ID: r.Text(0), Process: r.Text(1), Writes: r.Bool(2)})
-	}
+	list = sliceutil.Map(rows, func(r ext.Row) remote.Transaction {
+		return remote.Transaction{ID: r.Text(0), Process: r.Text(1), Writes: r.Bool(2)}
+	})
 	if err != nil || source.Owner != x.owner { // another role's view has that role's user mappings
 		return list, err
 	}

@@ -13,6 +13,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types/vector"
 )
 
@@ -304,10 +305,5 @@ func (w *worker) sendRows(s ext.Session, send func(*ext.Change) error) error {
 // keyColumns returns the numbers of the columns of a table's primary key, or nil. A deferrable one does not identify a row within
 // a transaction.
 func keyColumns(table *desc.Relation) []int16 {
-	for _, u := range table.Uniques {
-		if u.Primary && !u.Deferrable {
-			return u.Columns
-		}
-	}
-	return nil
+	return sliceutil.First(table.Uniques, func(u desc.Unique) bool { return u.Primary && !u.Deferrable }).Columns
 }

@@ -5,6 +5,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
 )
 
 // Hook applies in the databases that have an extension. Its functions may be nil.
@@ -38,11 +39,6 @@ var hooks []Hook
 func Register(h Hook) { hooks = append(hooks, h) }
 
 // In returns the hooks of a database.
-func In(c catalog.Snapshot) (list []Hook) {
-	for _, h := range hooks {
-		if c.Find(desc.Lookup{Class: desc.ClassExtension, Name: h.Extension}) != nil {
-			list = append(list, h)
-		}
-	}
-	return list
+func In(c catalog.Snapshot) []Hook {
+	return sliceutil.Filter(hooks, func(h Hook) bool { return c.Find(desc.Lookup{Class: desc.ClassExtension, Name: h.Extension}) != nil })
 }

@@ -1,6 +1,9 @@
 package metrics
 
-import "datapunk/ext"
+import (
+	"datapunk/ext"
+	"datapunk/internal/sliceutil"
+)
 
 // nodeSets describe the parts of a node that PostgreSQL does not have.
 var nodeSets = []ext.MetricSet{
@@ -59,10 +62,7 @@ func sessionRows(s ext.Session) ([]ext.Row, error) {
 }
 
 func loginRows(s ext.Session) (rows []ext.Row, err error) {
-	for _, l := range s.Host().Monitor().Activity().Logins {
-		rows = append(rows, ext.Row{l.Method, l.Succeeded, l.Failed})
-	}
-	return rows, nil
+	return sliceutil.Map(s.Host().Monitor().Activity().Logins, func(l ext.Logins) ext.Row { return ext.Row{l.Method, l.Succeeded, l.Failed} }), nil
 }
 
 func storageRows(s ext.Session) ([]ext.Row, error) {

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 )
 
@@ -159,10 +160,7 @@ func removePart(kind string) func(*change, object) {
 
 func createTrigger(c *change) string {
 	name, table, condition := c.newPart()
-	var events []string
-	for _, event := range c.texts("events") {
-		events = append(events, c.oneOf("events", event, "INSERT", "UPDATE", "DELETE", "TRUNCATE"))
-	}
+	events := sliceutil.Map(c.texts("events"), func(event string) string { return c.oneOf("events", event, "INSERT", "UPDATE", "DELETE", "TRUNCATE") })
 	c.add("CREATE TRIGGER " + name + " " + c.oneOf("activation", c.text("activation"), "BEFORE", "AFTER", "INSTEAD OF") + " " + strings.Join(events, " OR ") +
 		" ON " + table + " FOR EACH " + c.keyword("orientation", "STATEMENT", "ROW") + c.clause("WHEN", "condition") +
 		" EXECUTE FUNCTION " + qualified(c.schema("function_schema"), c.required("function_name")) + "(" + textutil.Commas(c.texts("function_args"), literal) + ")")

@@ -8,6 +8,7 @@ import (
 	"datapunk/feature/search/postgis/geo"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -192,10 +193,7 @@ func (c *call) setRecord(out *vector.Vector, i int, values row) error {
 	if len(fields) == 0 {
 		fields = c.Func.Results()
 	}
-	columns := make([]*vector.Vector, len(fields))
-	for k, f := range fields {
-		columns[k] = vector.New(f.Type, 1)
-	}
+	columns := sliceutil.Map(fields, func(f types.Field) *vector.Vector { return vector.New(f.Type, 1) })
 	if err := c.setColumns(columns, 0, values); err != nil {
 		return err
 	}

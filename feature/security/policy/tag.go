@@ -18,6 +18,7 @@ import (
 	"datapunk/feature/internal/extsql"
 	"datapunk/feature/security/anon"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/datetime"
 )
@@ -53,9 +54,7 @@ func policyRows(s ext.Session, _ func(string) bool) (rows []ext.Row, _ error) {
 		return nil, err
 	}
 	p, table := label.Policies(c)
-	for _, tag := range slices.Sorted(maps.Keys(p.Masks)) {
-		rows = append(rows, ext.Row{tag, "mask", p.Masks[tag], nil, nil})
-	}
+	rows = sliceutil.Map(slices.Sorted(maps.Keys(p.Masks)), func(tag string) ext.Row { return ext.Row{tag, "mask", p.Masks[tag], nil, nil} })
 	for _, name := range slices.Sorted(maps.Keys(p.Grants)) {
 		if g, to := p.Grants[name], table.Policy(name); to != nil && !g.Expired(s.Host().Now()) {
 			rows = append(rows, ext.Row{g.Tag, "grant", strings.Join(privilegeNames(g.Privilege), ", "), roleName(c, to.Roles[0]), g.Expires})

@@ -1,6 +1,10 @@
 package raftgroup
 
-import "fmt"
+import (
+	"fmt"
+
+	"datapunk/internal/sliceutil"
+)
 
 // farBehind is the number of unapplied entries from which a replica cannot take over soon.
 const farBehind = 10_000
@@ -44,10 +48,5 @@ func (s Status) CriticalRegion() string {
 			in[r.Region]++
 		}
 	}
-	for _, r := range s.Replicas {
-		if r.Region != "" && voters-in[r.Region] <= voters/2 {
-			return r.Region
-		}
-	}
-	return ""
+	return sliceutil.First(s.Replicas, func(r ReplicaStatus) bool { return r.Region != "" && voters-in[r.Region] <= voters/2 }).Region
 }

@@ -12,6 +12,7 @@ import (
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 )
@@ -91,9 +92,9 @@ func (f *Copy) Load(ctx context.Context, s ext.Session, env *Env, table *desc.Re
 		return 0, pgerr.Unsupported("COPY with WHERE, FREEZE, DEFAULT or the binary format together with these error options")
 	}
 	c := &ext.Copy{Table: table, Source: f.Source(), Started: s.Host().Now(), Options: f.hooked.options}
-	for _, col := range cols {
-		c.Columns = append(c.Columns, format.Column{Name: col.Name, Type: col.Type, Mod: col.Mod})
-	}
+	c.Columns = sliceutil.Map(cols, func(col logical.Col) format.Column {
+		return format.Column{Name: col.Name, Type: col.Type, Mod: col.Mod}
+	})
 	if f.form == nil {
 		c.Dialect = copyio.Dialect(f.CopyFormat)
 	}

@@ -1,14 +1,15 @@
 package ddl
 
 import (
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // comment binds COMMENT ON.
@@ -73,10 +74,5 @@ func (b *Binder) constraintNamed(r *desc.Relation, name string) types.OID {
 			return u.OID
 		}
 	}
-	for _, f := range r.ForeignKeys {
-		if f.Name == name {
-			return f.OID
-		}
-	}
-	return 0
+	return sliceutil.First(r.ForeignKeys, func(f desc.ForeignKey) bool { return f.Name == name }).OID
 }

@@ -16,6 +16,7 @@ import (
 	"datapunk/feature/internal/connector"
 	"datapunk/feature/ml/pgml/registry"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 )
@@ -163,9 +164,5 @@ func (c *client) answer(ctx context.Context, texts []string) ([]any, error) {
 		}
 		missing = missing[len(batch):]
 	}
-	answers := make([]any, len(texts))
-	for i, text := range texts {
-		answers[i] = known[text]
-	}
-	return answers, nil
+	return sliceutil.Map(texts, func(text string) any { return known[text] }), nil
 }

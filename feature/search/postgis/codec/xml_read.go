@@ -23,12 +23,7 @@ type element struct {
 }
 
 func (e *element) attribute(name string) string {
-	for _, a := range e.Attributes {
-		if a.Name.Local == name {
-			return a.Value
-		}
-	}
-	return ""
+	return sliceutil.First(e.Attributes, func(a xml.Attr) bool { return a.Name.Local == name }).Value
 }
 
 // name returns the local name, or nothing in a namespace that is not OGC's.
