@@ -66,12 +66,12 @@ func Conformance(t *testing.T, open func(t *testing.T) kv.DB) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := &fixture{T: t, ctx: t.Context(), db: open(t)}
-			c.run(f)
-			if !f.closed {
-				if err := f.db.Close(); err != nil {
-					t.Fatal(err)
+			t.Cleanup(func() {
+				if !f.closed {
+					f.check(f.db.Close())
 				}
-			}
+			})
+			c.run(f)
 		})
 	}
 }

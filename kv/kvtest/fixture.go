@@ -40,6 +40,13 @@ func (f *fixture) want(err, target error) {
 	}
 }
 
+// session returns a session that is closed when the test ends.
+func (f *fixture) session() kv.Session {
+	s := f.db.NewSession()
+	f.Cleanup(s.Close)
+	return s
+}
+
 func (f *fixture) begin(s kv.Session) kv.Txn { return s.Begin(kv.TxnOptions{}) }
 
 func (f *fixture) put(tx kv.Txn, name, value string) {

@@ -25,8 +25,7 @@ func (f *fixture) free(name string, strength kv.Strength) bool {
 }
 
 func savepointLocks(f *fixture) {
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
 	f.check(tx.LockRow(f.ctx, k("a"), kv.KeyShare, kv.Wait{}))
 	sp := tx.Savepoint()
@@ -41,8 +40,7 @@ func savepointLocks(f *fixture) {
 	if !f.free("a", kv.NoKeyExclusive) || f.free("a", kv.Exclusive) || !f.free("b", kv.Exclusive) {
 		f.Fatal("locks after the savepoint")
 	}
-	o := f.db.NewSession()
-	defer o.Close()
+	o := f.session()
 	ot := f.begin(o)
 	f.check(ot.LockRelation(f.ctx, obj, kv.AccessExclusive, kv.Wait{Policy: kv.NoWait}))
 	ot.Rollback()
@@ -82,9 +80,7 @@ func spawn(fn func() error) chan error {
 }
 
 func rowLockWaits(f *fixture) {
-	a, b := f.db.NewSession(), f.db.NewSession()
-	defer a.Close()
-	defer b.Close()
+	a, b := f.session(), f.session()
 	ta, tb := f.begin(a), f.begin(b)
 	f.put(ta, "x", "1")
 	done := spawn(func() error { return tb.LockRow(f.ctx, k("x"), kv.Exclusive, kv.Wait{}) })
@@ -99,9 +95,7 @@ func rowLockWaits(f *fixture) {
 
 func takeOverSeesCommit(f *fixture) {
 	f.write("x", "0")
-	a, b := f.db.NewSession(), f.db.NewSession()
-	defer a.Close()
-	defer b.Close()
+	a, b := f.session(), f.session()
 	for i := range 50 {
 		ta, tb := f.begin(a), f.begin(b)
 		f.put(ta, "x", fmt.Sprint(i))
@@ -132,9 +126,7 @@ func takeOverSeesCommit(f *fixture) {
 }
 
 func noWaitSkipTimeout(f *fixture) {
-	a, b := f.db.NewSession(), f.db.NewSession()
-	defer a.Close()
-	defer b.Close()
+	a, b := f.session(), f.session()
 	ta, tb := f.begin(a), f.begin(b)
 	f.put(ta, "x", "1")
 	f.want(tb.LockRow(f.ctx, k("x"), kv.KeyShare, kv.Wait{Policy: kv.NoWait}), kv.ErrLockNotAvailable)
@@ -146,9 +138,7 @@ func noWaitSkipTimeout(f *fixture) {
 }
 
 func cancelWakes(f *fixture) {
-	a, b := f.db.NewSession(), f.db.NewSession()
-	defer a.Close()
-	defer b.Close()
+	a, b := f.session(), f.session()
 	ta, tb := f.begin(a), f.begin(b)
 	f.put(ta, "x", "1")
 	ctx, cancel := context.WithCancel(f.ctx)
@@ -201,8 +191,7 @@ func deadlock(f *fixture) {
 }
 
 func rowStrengths(f *fixture) {
-	a := f.db.NewSession()
-	defer a.Close()
+	a := f.session()
 	for held := kv.KeyShare; held <= kv.Exclusive; held++ {
 		tx := f.begin(a)
 		f.check(tx.LockRow(f.ctx, k("x"), held, kv.Wait{}))
@@ -216,9 +205,7 @@ func rowStrengths(f *fixture) {
 }
 
 func relations(f *fixture) {
-	a, b := f.db.NewSession(), f.db.NewSession()
-	defer a.Close()
-	defer b.Close()
+	a, b := f.session(), f.session()
 	for m := kv.AccessShare; m <= kv.AccessExclusive; m++ {
 		for n := kv.AccessShare; n <= kv.AccessExclusive; n++ {
 			obj := kv.ObjectID{Class: 1259, Object: uint32(m)*16 + uint32(n)}
@@ -242,9 +229,7 @@ func relations(f *fixture) {
 }
 
 func unlockRelation(f *fixture) {
-	a, b := f.db.NewSession(), f.db.NewSession()
-	defer a.Close()
-	defer b.Close()
+	a, b := f.session(), f.session()
 	obj := kv.ObjectID{Class: 1259, Object: 1}
 	for _, m := range []kv.Mode{kv.AccessShare, kv.RowExclusive, kv.ShareUpdateExclusive, kv.ExclusiveMode} {
 		ta, tb := f.begin(a), f.begin(b)
@@ -262,9 +247,7 @@ func unlockRelation(f *fixture) {
 
 // unlockLast checks that UnlockLast releases the last row lock, but not one that was held before.
 func unlockLast(f *fixture) {
-	a, b := f.db.NewSession(), f.db.NewSession()
-	defer a.Close()
-	defer b.Close()
+	a, b := f.session(), f.session()
 	ta, tb := f.begin(a), f.begin(b)
 	for _, key := range []string{"x", "y"} {
 		f.check(ta.LockRow(f.ctx, k(key), kv.Exclusive, kv.Wait{}))
@@ -278,8 +261,7 @@ func unlockLast(f *fixture) {
 
 func fairQueue(f *fixture) {
 	const n = 5
-	holder := f.db.NewSession()
-	defer holder.Close()
+	holder := f.session()
 	ht := f.begin(holder)
 	f.put(ht, "x", "0")
 	order := make(chan int, n)
@@ -310,9 +292,7 @@ func fairQueue(f *fixture) {
 }
 
 func queueJumping(f *fixture) {
-	a, b := f.db.NewSession(), f.db.NewSession()
-	defer a.Close()
-	defer b.Close()
+	a, b := f.session(), f.session()
 	obj := kv.ObjectID{Class: 1259, Object: 1}
 	ta, tb := f.begin(a), f.begin(b)
 	f.check(ta.LockRelation(f.ctx, obj, kv.AccessShare, kv.Wait{}))
@@ -358,14 +338,12 @@ func advisory(f *fixture) {
 }
 
 func lockReports(f *fixture) {
-	a := f.db.NewSession()
-	defer a.Close()
+	a := f.session()
 	tx := f.begin(a)
 	x := tx.XID()
 	f.check(tx.LockRow(f.ctx, k("x"), kv.NoKeyExclusive, kv.Wait{}))
 	// A row lock is listed once another session has requested it.
-	b := f.db.NewSession()
-	defer b.Close()
+	b := f.session()
 	f.want(f.begin(b).LockRow(f.ctx, k("x"), kv.Share, kv.Wait{Policy: kv.NoWait}), kv.ErrLockNotAvailable)
 	obj := kv.ObjectID{Database: 1, Class: 1259, Object: 9}
 	f.check(tx.LockRelation(f.ctx, obj, kv.RowExclusive, kv.Wait{}))

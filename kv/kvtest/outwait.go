@@ -61,9 +61,7 @@ func outwaitSnapshots(f *fixture) {
 }
 
 func outwaitDeadlock(f *fixture) {
-	a, b := f.db.NewSession(), f.db.NewSession()
-	defer a.Close()
-	defer b.Close()
+	a, b := f.session(), f.session()
 	obj := kv.ObjectID{Database: 1, Class: 1259, Object: 9}
 	ta, tb := f.begin(a), f.begin(b)
 	f.check(ta.LockRelation(f.ctx, obj, kv.ShareUpdateExclusive, kv.Wait{}))

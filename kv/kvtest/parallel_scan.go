@@ -17,8 +17,7 @@ func scanParts(f *fixture) {
 		pairs = append(pairs, fmt.Sprintf("key%05d", i*i), fmt.Sprint(i))
 	}
 	f.write(pairs...)
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
 	view := f.view(tx)
 	span := kv.Span{Start: k("key"), End: k("kez")}

@@ -17,8 +17,7 @@ func (f *fixture) prepare(tx kv.Txn, name string) kv.XID {
 
 func preparedCommit(f *fixture) {
 	f.write("a", "1", "b", "1")
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
 	tx.OnCommit(func(kv.Timestamp) { f.Error("a hook outlived its session") })
 	f.put(tx, "a", "2")
@@ -70,8 +69,7 @@ func preparedCommit(f *fixture) {
 
 func preparedRollback(f *fixture) {
 	f.write("a", "1")
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
 	f.put(tx, "a", "2")
 	for i := range 100 {
@@ -137,8 +135,7 @@ func preparedLocks(f *fixture) {
 }
 
 func preparedNames(f *fixture) {
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
 	f.put(tx, "a", "1")
 	x := f.prepare(tx, "one")
@@ -172,9 +169,7 @@ func preparedNames(f *fixture) {
 }
 
 func preparedOutwaited(f *fixture) {
-	s, o := f.db.NewSession(), f.db.NewSession()
-	defer s.Close()
-	defer o.Close()
+	s, o := f.session(), f.session()
 	obj := kv.ObjectID{Database: 1, Class: 1259, Object: 9}
 	tx, ot := f.begin(s), f.begin(o)
 	f.check(tx.LockRelation(f.ctx, obj, kv.RowExclusive, kv.Wait{}))
@@ -196,9 +191,7 @@ func preparedOutwaited(f *fixture) {
 // transaction that would make a prepared one the pivot.
 func preparedSerializable(f *fixture) {
 	f.write("a", "0", "b", "0", "c", "0")
-	one, two := f.db.NewSession(), f.db.NewSession()
-	defer one.Close()
-	defer two.Close()
+	one, two := f.session(), f.session()
 	begin := func(s kv.Session, reads string) kv.Txn {
 		tx := s.Begin(kv.TxnOptions{Isolation: kv.Serializable})
 		v := f.view(tx)

@@ -245,9 +245,7 @@ func serializable(f *fixture) {
 // deferrable checks that a SERIALIZABLE READ ONLY DEFERRABLE transaction waits for a concurrent serializable writer to
 // end before it gets its snapshot.
 func deferrable(f *fixture) {
-	writer, reader := f.db.NewSession(), f.db.NewSession()
-	defer writer.Close()
-	defer reader.Close()
+	writer, reader := f.session(), f.session()
 	w := writer.Begin(kv.TxnOptions{Isolation: kv.Serializable})
 	f.view(w)
 	got := make(chan error, 1)

@@ -5,8 +5,7 @@ import "datapunk/kv"
 // since checks that scans with ScanOptions.Since find changed and deleted rows, and that Vacuum keeps the tombstones
 // for which DB.Remember has asked.
 func since(f *fixture) {
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	f.write("a", "1", "b", "1", "c", "1", "d", "1", "e", "1")
 	f.write("d", "")
 	at := f.db.Visible()

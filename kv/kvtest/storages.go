@@ -13,8 +13,7 @@ import (
 )
 
 func cells(f *fixture) {
-	a := f.db.NewSession()
-	defer a.Close()
+	a := f.session()
 	tx := f.begin(a)
 	add := func(old kv.Cell) (kv.Cell, error) { return kv.Cell{Value: append(slices.Clone(old.Value), 'x')}, nil }
 	f.check(tx.UpdateCell(f.ctx, k("cell"), add))
@@ -43,8 +42,7 @@ func cells(f *fixture) {
 }
 
 func storages(f *fixture) {
-	a := f.db.NewSession()
-	defer a.Close()
+	a := f.session()
 	tx := f.begin(a)
 	id, err := tx.CreateStorage(f.ctx)
 	f.check(err)
@@ -63,8 +61,7 @@ func storages(f *fixture) {
 	tx = f.begin(a)
 	v := f.view(tx)
 	f.expectScan(v.Scan(Whole(id), kv.ScanOptions{}), 5, "r=1 ")
-	b := f.db.NewSession()
-	defer b.Close()
+	b := f.session()
 	tb := f.begin(b)
 	tb.DropStorage(id)
 	f.commit(tb)
@@ -75,8 +72,7 @@ func storages(f *fixture) {
 }
 
 func loads(f *fixture) {
-	a := f.db.NewSession()
-	defer a.Close()
+	a := f.session()
 	old := f.write("seed", "1")
 	tx := f.begin(a)
 	id, err := tx.CreateStorage(f.ctx)
@@ -148,8 +144,7 @@ func loads(f *fixture) {
 }
 
 func loadDuplicate(f *fixture) {
-	a := f.db.NewSession()
-	defer a.Close()
+	a := f.session()
 	tx := f.begin(a)
 	defer tx.Rollback()
 	id, err := tx.CreateStorage(f.ctx)
@@ -166,8 +161,7 @@ func loadDuplicate(f *fixture) {
 }
 
 func readOnly(f *fixture) {
-	a := f.db.NewSession()
-	defer a.Close()
+	a := f.session()
 	tx := a.Begin(kv.TxnOptions{ReadOnly: true})
 	f.want(tx.Put(k("a"), nil), kv.ErrReadOnly)
 	f.want(tx.Delete(k("a"), nil), kv.ErrReadOnly)
@@ -180,8 +174,7 @@ func readOnly(f *fixture) {
 }
 
 func hooks(f *fixture) {
-	a := f.db.NewSession()
-	defer a.Close()
+	a := f.session()
 	tx := f.begin(a)
 	var got []kv.Timestamp
 	tx.OnCommit(func(ts kv.Timestamp) { got = append(got, ts) })
@@ -199,9 +192,7 @@ func hooks(f *fixture) {
 }
 
 func xids(f *fixture) {
-	a, b := f.db.NewSession(), f.db.NewSession()
-	defer a.Close()
-	defer b.Close()
+	a, b := f.session(), f.session()
 	ta, tb := f.begin(a), f.begin(b)
 	if ta.Assigned() != 0 {
 		f.Fatal("a number before it was asked for")
@@ -274,8 +265,7 @@ func vacuum(f *fixture) {
 	}
 	f.write("b", "")
 	f.write("c", "1")
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	old := f.begin(s)
 	v := f.view(old)
 	f.write("c", "")
@@ -311,8 +301,7 @@ func (f *fixture) dead(want bool) {
 }
 
 func rollbackForgets(f *fixture) {
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
 	f.put(tx, "a", "1")
 	tx.Rollback()
@@ -324,8 +313,7 @@ func rollbackForgets(f *fixture) {
 }
 
 func async(f *fixture) {
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	for i := range 20 {
 		d := kv.Async
 		if i%3 == 0 {

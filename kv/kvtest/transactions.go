@@ -20,8 +20,7 @@ func commitIsVisible(f *fixture) {
 	f.now("a", "-")
 	f.write("a", "3")
 	f.now("a", "3")
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
 	f.put(tx, "e", "")
 	f.commit(tx)
@@ -30,8 +29,7 @@ func commitIsVisible(f *fixture) {
 
 func commandsSeeEarlierOnes(f *fixture) {
 	f.write("a", "0")
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
 	defer tx.Rollback()
 	v0 := f.view(tx)
@@ -65,8 +63,7 @@ func commandsSeeEarlierOnes(f *fixture) {
 
 func snapshotStands(f *fixture) {
 	f.write("a", "1", "b", "1")
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
 	v := f.view(tx)
 	sc := v.Scan(Whole(5), kv.ScanOptions{})
@@ -93,8 +90,7 @@ func snapshotStands(f *fixture) {
 
 func repeatableRead(f *fixture) {
 	f.write("a", "1")
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := s.Begin(kv.TxnOptions{Isolation: kv.RepeatableRead})
 	v := f.view(tx)
 	v.Close()
@@ -127,8 +123,7 @@ func repeatableRead(f *fixture) {
 
 func scanMerges(f *fixture) {
 	f.write("a", "1", "c", "1", "e", "1", "g", "1")
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
 	defer tx.Rollback()
 	f.put(tx, "b", "2")
@@ -159,8 +154,7 @@ func scanMerges(f *fixture) {
 func scanVersions(f *fixture) {
 	one := f.write("a", "1")
 	two := f.write("b", "1")
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
 	defer tx.Rollback()
 	f.put(tx, "c", "1")
@@ -178,8 +172,7 @@ func scanVersions(f *fixture) {
 
 func latestAndChanged(f *fixture) {
 	ts := f.write("a", "1")
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
 	defer tx.Rollback()
 	v := f.view(tx)
@@ -218,11 +211,9 @@ func latestAndChanged(f *fixture) {
 
 func moved(f *fixture) {
 	f.write("a", "1")
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
-	reader := f.db.NewSession()
-	defer reader.Close()
+	reader := f.session()
 	rt := f.begin(reader)
 	rv := f.view(rt)
 	f.check(tx.LockRow(f.ctx, k("a"), kv.Exclusive, kv.Wait{}))
@@ -246,8 +237,7 @@ func moved(f *fixture) {
 
 func savepoints(f *fixture) {
 	f.write("a", "0")
-	s := f.db.NewSession()
-	defer s.Close()
+	s := f.session()
 	tx := f.begin(s)
 	f.put(tx, "a", "1")
 	sp1 := tx.Savepoint()
@@ -275,9 +265,7 @@ func savepoints(f *fixture) {
 }
 
 func givenSnapshot(f *fixture) {
-	first, second := f.db.NewSession(), f.db.NewSession()
-	defer first.Close()
-	defer second.Close()
+	first, second := f.session(), f.session()
 	f.write("a", "1")
 	ft := f.begin(first)
 	held := f.view(ft)
