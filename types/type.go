@@ -8,8 +8,6 @@
 // Invariants: a *Type is immutable once published. Within one catalog version, types with the same OID are the same type.
 package types
 
-import "slices"
-
 // OID is a PostgreSQL object identifier.
 type OID uint32
 
@@ -166,8 +164,10 @@ func (t *Type) NestsJSONB() bool {
 	if t = t.Root(); t.IsArray() {
 		return has(t.Elem)
 	}
-	if slices.ContainsFunc(t.Fields, func(f Field) bool { return has(f.Type) }) {
-		return true
+	for _, f := range t.Fields {
+		if has(f.Type) {
+			return true
+		}
 	}
 	return t.OID == OIDRecord
 }

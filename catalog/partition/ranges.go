@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 )
 
 // Ranges is a set of keys. Its ranges are sorted, and neither overlap nor touch. No method changes its receiver.
@@ -78,8 +78,7 @@ func (s Ranges) Coarsen(n int) Ranges {
 
 // String returns the form that ParseRanges reads, such as "1..5 8..9".
 func (s Ranges) String() string {
-	parts := sliceutil.Map(s, func(r Range) string { return fmt.Sprint(r.First, "..", r.Last) })
-	return strings.Join(parts, " ")
+	return textutil.Join(s, " ", func(r Range) string { return fmt.Sprint(r.First, "..", r.Last) })
 }
 
 // ParseRanges is the inverse of String.

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/system/views"
 	"datapunk/internal/compat"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -34,8 +35,7 @@ func levelQuery(view, base *desc.Relation) string {
 	if base != nil {
 		query = strings.Replace(query, "FROM previous", "FROM ("+base.ShapeAt(view.Level).View.Query+") previous", 1)
 	}
-	names := sliceutil.Map(view.Columns, func(c desc.Column) string { return `"` + c.Name + `"` })
-	return "SELECT " + strings.Join(names, ", ") + " FROM (" + query + ") q"
+	return "SELECT " + textutil.Commas(view.Columns, func(c desc.Column) string { return `"` + c.Name + `"` }) + " FROM (" + query + ") q"
 }
 
 // valuePlaces maps the columns of a table's shape to the values of Rows.Add, and returns the number of values. Those are the columns of

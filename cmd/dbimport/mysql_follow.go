@@ -16,6 +16,7 @@ import (
 	"datapunk/ingest/mysqlschema"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 )
 
 // stateTable has a row for each followed database. Only the run that the row names may apply changes.
@@ -51,8 +52,7 @@ type storedTable struct {
 
 func storedTables(r binlog.Request) string {
 	list := sliceutil.Map(r.Tables, func(name mysqllex.Name) storedTable { return storedTable{name, r.States[name]} })
-	text, _ := json.Marshal(list)
-	return string(text)
+	return textutil.JSON(list)
 }
 
 func (m *mysqlImport) startFollowing(source *binlog.Conn, names []mysqllex.Name) error {

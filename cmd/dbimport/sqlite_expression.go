@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"datapunk/ingest/mysqllex"
-	"datapunk/internal/sliceutil"
 	"datapunk/internal/sqlscan"
+	"datapunk/internal/textutil"
 	"datapunk/types/format"
 )
 
@@ -38,8 +38,7 @@ func unquote(token string) string {
 }
 
 func spell(tokens mysqllex.Tokens) string {
-	texts := sliceutil.Map(tokens, func(token mysqllex.Token) string { return token.Text })
-	return strings.Join(texts, " ")
+	return textutil.Join(tokens, " ", func(token mysqllex.Token) string { return token.Text })
 }
 
 // The words and functions that mean the same in both systems.

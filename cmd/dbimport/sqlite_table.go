@@ -12,6 +12,7 @@ import (
 	"datapunk/ingest/mysqllex"
 	"datapunk/internal/sliceutil"
 	"datapunk/internal/sqlscan"
+	"datapunk/internal/textutil"
 )
 
 type sqliteTable struct {
@@ -38,8 +39,7 @@ func findColumn(columns []*sqliteColumn, name string) *sqliteColumn {
 }
 
 func columnList(columns []*sqliteColumn) string {
-	names := sliceutil.Map(columns, func(c *sqliteColumn) string { return c.name })
-	return strings.Join(names, ", ")
+	return textutil.Commas(columns, func(c *sqliteColumn) string { return c.name })
 }
 
 func (s *sqliteImport) readColumns(t *sqliteTable) error {

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/rivo/uniseg"
 
-	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 )
 
 func blanks(n int) string { return strings.Repeat(" ", max(n, 0)) }
@@ -115,8 +115,7 @@ func (p *printer) writeAligned() {
 	for i, row := range p.rows {
 		rows[i] = p.layout(row)
 	}
-	parts := sliceutil.Map(p.widths, dashes)
-	rule, writeRow := strings.Join(parts, "-+-"), p.writePlainRow
+	rule, writeRow := textutil.Join(p.widths, "-+-", dashes), p.writePlainRow
 	if p.style.format == "aligned" {
 		rule, writeRow = "-"+rule+"-", p.writeRow
 	}

@@ -164,8 +164,10 @@ func number(data []byte) (int, []byte) {
 func (q *Queue) Duties() iter.Seq[*op.Duty] {
 	return func(yield func(*op.Duty) bool) {
 		for _, b := range slices.Concat([]block{q.first, q.last}, q.middle) {
-			if slices.ContainsFunc(b.duties, func(duty *op.Duty) bool { return !yield(duty) }) {
-				return
+			for _, duty := range b.duties {
+				if !yield(duty) {
+					return
+				}
 			}
 		}
 	}
@@ -197,8 +199,10 @@ func (q *Queue) Upcoming(duty *op.Duty, taken []byte) iter.Seq[[]byte] {
 		if !yield(taken) || !within(q.first) {
 			return
 		}
-		if slices.ContainsFunc(q.middle, func(b block) bool { return !within(b) }) {
-			return
+		for _, b := range q.middle {
+			if !within(b) {
+				return
+			}
 		}
 		within(q.last)
 	}

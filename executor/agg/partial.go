@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/executor/op"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/sql/expr"
 	"datapunk/types"
@@ -128,16 +129,12 @@ func (a *Aggregate) orderless() bool {
 // Do implements op.Worker.
 func (s *partialAggregate) Do(number int, part kv.Span) error {
 	p := morselGroups{morsel: number}
-	for _, set := range s.sets {
-		p.from = append(p.from, int32(set.groups))
-	}
+	p.from = sliceutil.Map(s.sets, func(set *groupingSet) int32 { return int32(set.groups) })
 	s.from.StartMorsel(part)
 	if err := op.Drain(s.from, s.read); err != nil {
 		return err
 	}
-	for _, set := range s.sets {
-		p.to = append(p.to, int32(set.groups))
-	}
+	p.to = sliceutil.Map(s.sets, func(set *groupingSet) int32 { return int32(set.groups) })
 	s.morselGroups = append(s.morselGroups, p)
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"datapunk/executor/sort"
 	"datapunk/executor/spill"
 	"datapunk/internal/optimization"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/eval"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -129,9 +130,7 @@ func (k *sortedInput) drain(fn func(argRows) error) error {
 			return err
 		}
 		rows := &vector.Batch{}
-		for _, v := range b.Cols[:1+k.args] {
-			rows.Cols = append(rows.Cols, vector.New(v.Type, b.Rows()))
-		}
+		rows.Cols = sliceutil.Map(b.Cols[:1+k.args], func(v *vector.Vector) *vector.Vector { return vector.New(v.Type, b.Rows()) })
 		rows.AppendRows(b.Cols, b.Selection(nil))
 		if err := fn(argRows{groups: vector.Of[int32](rows.Cols[0])[:rows.N], sel: rows.Selection(nil), args: rows.Cols[1:], n: rows.N}); err != nil {
 			return err

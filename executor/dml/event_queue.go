@@ -10,6 +10,7 @@ import (
 	"datapunk/executor/table"
 	"datapunk/index"
 	"datapunk/internal/budget"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/threshold"
 	"datapunk/types"
@@ -209,10 +210,7 @@ func (w *tableWriter) queueEntryCheck(x *table.Index, conflicted bool, e index.E
 		if conflicted {
 			c.on.Table = w.Table.Desc.OID
 		}
-		if w.entryChecks == nil {
-			w.entryChecks = map[entryCheck]*eventQueue{}
-		}
-		w.entryChecks[name] = c
+		maputil.Put(&w.entryChecks, name, c)
 	}
 	return c.add(append(appendBytes(binary.LittleEndian.AppendUint32(nil, uint32(e.Bare)), e.Key), e.Value...), keys, i)
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -107,8 +106,10 @@ func (k *foreignKey) needsCheck(old, cols []*vector.Vector, i int) bool {
 
 // changed reports whether an update has changed a referencing column.
 func (k *foreignKey) changed(old, cols []*vector.Vector, i int) bool {
-	if slices.ContainsFunc(k.def.Columns, func(c int16) bool { return !sameDatum(old[c-1], i, cols[c-1], i) }) {
-		return true
+	for _, c := range k.def.Columns {
+		if !sameDatum(old[c-1], i, cols[c-1], i) {
+			return true
+		}
 	}
 	return false
 }

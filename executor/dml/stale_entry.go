@@ -9,6 +9,7 @@ import (
 
 	"datapunk/executor/table"
 	"datapunk/index"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types/vector"
@@ -102,10 +103,7 @@ func (w *tableWriter) searchEntry(x *table.Index, rowKey string) error {
 			last, limited = owners[len(owners)/2-1], true
 		}
 	}
-	if w.foundEntries == nil {
-		w.foundEntries = map[*table.Index]map[string]string{}
-	}
-	w.foundEntries[x] = found
+	maputil.Put(&w.foundEntries, x, found)
 	return nil
 }
 

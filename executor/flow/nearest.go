@@ -6,6 +6,7 @@ import (
 
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -110,10 +111,7 @@ func (n *Nearest) find(want int64) error {
 // look runs the search for one radius, buffers the rows that it finds, and returns their number.
 func (n *Nearest) look(radius float64) (int64, error) {
 	n.forget()
-	var columns []*types.Type
-	for _, c := range n.node.Out {
-		columns = append(columns, c.T)
-	}
+	columns := sliceutil.Map(n.node.Out, func(c plan.Column) *types.Type { return c.T })
 	n.kept = n.env.Space.NewRows(spill.Kept, columns)
 	if n.env.Outer == nil {
 		n.env.Outer = map[expr.ColumnID]*vector.Vector{}

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/threshold"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
@@ -90,9 +91,7 @@ func (h *Hash) indexCandidates() error {
 		return err
 	}
 	operands := &vector.Batch{N: n}
-	for _, c := range h.narrowing.conds {
-		operands.Cols = append(operands.Cols, vector.New(c.Right.Type(), n))
-	}
+	operands.Cols = sliceutil.Map(h.narrowing.conds, func(c plan.Inequality) *vector.Vector { return vector.New(c.Right.Type(), n) })
 	if h.eachBuildBatch(h.build.rows, func(b *vector.Batch, from int) error {
 		sel := vector.Sequence(nil, b.N)
 		computed, err := values(h.narrowing.right, b, sel)

@@ -102,7 +102,7 @@ func NewHash(env *op.Env, node *plan.Join, left, right op.Operator) (*Hash, erro
 	if h.on, err = op.Compile(node.On, plan.Layout(both), env); err != nil {
 		return nil, err
 	}
-	h.repeatable = !slices.ContainsFunc(node.On, observable)
+	h.repeatable = !slices.ContainsFunc(node.On, logical.Observable)
 	h.pair, h.residualColumns = env.NewOutput(both), referencedColumns(node.On, both)
 	h.narrowing, err = h.newNarrowing()
 	return h, err

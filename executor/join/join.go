@@ -20,8 +20,6 @@
 package join
 
 import (
-	"slices"
-
 	"datapunk/executor/op"
 	"datapunk/internal/sliceutil"
 	"datapunk/planner/plan"
@@ -126,13 +124,6 @@ func values(keys []*eval.Eval, b *vector.Batch, sel []int32) ([]*vector.Vector, 
 		out[i] = v
 	}
 	return out, nil
-}
-
-func anyNull(vals []*vector.Vector, i int) bool {
-	if slices.ContainsFunc(vals, func(v *vector.Vector) bool { return v.Null(i) }) {
-		return true
-	}
-	return false
 }
 
 // withoutNulls returns the rows of sel that have no null key: sel itself if no row is dropped, else a list in buffer.

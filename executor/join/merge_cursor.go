@@ -6,6 +6,7 @@ import (
 	"datapunk/internal/invariant"
 	"datapunk/internal/threshold"
 	"datapunk/planner/plan"
+	"datapunk/sql/builtin/loop"
 	"datapunk/sql/expr"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -108,7 +109,7 @@ func (c *cursor) next() error {
 }
 
 // null reports whether the ith selected row of the batch has a null key, and so cannot match any row.
-func (c *cursor) null(i int) bool { return c.nullable && anyNull(c.keys, int(c.sel[i])) }
+func (c *cursor) null(i int) bool { return c.nullable && loop.AnyNull(c.keys, int(c.sel[i])) }
 
 // compare compares the keys of the ith selected row of c with those of the jth of d, and returns a negative, zero or
 // positive number. Neither row may have a null key.

@@ -3,7 +3,6 @@ package join
 import (
 	"slices"
 
-	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types/vector"
 )
@@ -161,9 +160,4 @@ func (h *Hash) resolve() (done bool, err error) {
 	}
 	h.first, h.matches = h.matches, h.first
 	return true, nil
-}
-
-// observable reports whether a user could tell how often, or in which order, a condition is evaluated.
-func observable(e expr.Expr) bool {
-	return logical.Observable(e)
 }

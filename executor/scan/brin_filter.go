@@ -242,8 +242,10 @@ func (s *segmentSource) brinExcludes() (bool, error) {
 
 // mayMatch reports whether the block of a row may have a match.
 func (c *brinCond) mayMatch(summaries []brin.Summary, row int) bool {
-	if slices.ContainsFunc(c.args, func(arg *brinCond) bool { return arg.mayMatch(summaries, row) == c.or }) {
-		return c.or
+	for _, arg := range c.args {
+		if arg.mayMatch(summaries, row) == c.or {
+			return c.or
+		}
 	}
 	if c.args != nil {
 		return !c.or

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"datapunk/index/column"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/types/numeric"
 	"datapunk/types/vector"
@@ -168,10 +169,7 @@ func (s *segmentSource) blocks() (list []block, err error) {
 // all sort before the median of the blocks' first keys, so that the cutoff would skip at least half of the table. It
 // returns at most about one block in probeRatio.
 func promising(blocks []block) []block {
-	firsts := make([]rank, len(blocks))
-	for i, b := range blocks {
-		firsts[i] = b.first
-	}
+	firsts := sliceutil.Map(blocks, func(b block) rank { return b.first })
 	slices.SortFunc(firsts, rank.compare)
 	n := 0
 	for n*probeRatio < len(blocks) && blocks[n].last.compare(firsts[len(firsts)/2]) < 0 {

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
@@ -112,8 +113,6 @@ func holds(conds []*eval.Eval, row *vector.Batch) (bool, error) {
 // Constants returns row i of b as a one-row batch of constant vectors.
 func Constants(b *vector.Batch, i int) *vector.Batch {
 	row := &vector.Batch{N: 1}
-	for _, v := range b.Cols {
-		row.Cols = append(row.Cols, vector.NewConst(v, i))
-	}
+	row.Cols = sliceutil.Map(b.Cols, func(v *vector.Vector) *vector.Vector { return vector.NewConst(v, i) })
 	return row
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/kernel"
@@ -57,11 +58,7 @@ func (s *sample) extended(o *desc.StatisticsObject, of func(number int16) observ
 }
 
 func pick(columns []int16, places []int) []int16 {
-	out := make([]int16, len(places))
-	for i, p := range places {
-		out[i] = columns[p]
-	}
-	return out
+	return sliceutil.Map(places, func(p int) int16 { return columns[p] })
 }
 
 // encodeColumn dictionary-encodes the next column. All nulls share one code.

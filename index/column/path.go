@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"strings"
 
+	"datapunk/internal/maputil"
 	"datapunk/internal/threshold"
 	"datapunk/types"
 	"datapunk/types/jsonb"
@@ -112,10 +113,7 @@ func (s *Scan) ReadPath(ctx context.Context, p *Path, out *vector.Vector, sel []
 		if o.column, err = s.openPath(ctx, p); err != nil {
 			return false, err
 		}
-		if s.paths == nil {
-			s.paths = map[*Path]opened{}
-		}
-		s.paths[p] = opened{s.segment, o.column}
+		maputil.Put(&s.paths, p, opened{s.segment, o.column})
 	}
 	if o.column == nil {
 		return false, nil

@@ -137,10 +137,7 @@ func Internal(format string, args ...any) *Error {
 
 // Error returns severity, message and code in one line.
 func (e *Error) Error() string {
-	severity := e.Severity
-	if severity == "" {
-		severity = "ERROR"
-	}
+	severity := cmp.Or(e.Severity, "ERROR")
 	return severity + ": " + e.Message + " (SQLSTATE " + string(e.Code) + ")"
 }
 

@@ -1,7 +1,5 @@
 package regex
 
-import "slices"
-
 // facts finds what can be searched for as a string: whether the pattern is one,
 // with what every match begins, and what each contains. Searching for a string is
 // many times as fast as a DFA.
@@ -75,8 +73,10 @@ func (f *factFinder) items(list []item) {
 
 // anchored tells whether a match can begin at the start of the subject alone.
 func (f *factFinder) anchored(e *expr) bool {
-	if slices.ContainsFunc(e.branches, func(branch []item) bool { return !f.anchoredBranch(branch) }) {
-		return false
+	for _, branch := range e.branches {
+		if !f.anchoredBranch(branch) {
+			return false
+		}
 	}
 	return true
 }

@@ -3,6 +3,8 @@ package regex
 import (
 	"slices"
 	"unicode"
+
+	"datapunk/internal/maputil"
 )
 
 // maxRune is the last character.
@@ -111,10 +113,7 @@ func (t *setTable) put(s runeSet) int {
 			return n
 		}
 	}
-	if t.byHash == nil {
-		t.byHash = map[uint64][]int{}
-	}
-	t.byHash[h] = append(t.byHash[h], len(t.list))
+	maputil.Put(&t.byHash, h, append(t.byHash[h], len(t.list)))
 	t.list = append(t.list, s)
 	t.spans += len(s)
 	return len(t.list) - 1

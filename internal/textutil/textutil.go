@@ -47,3 +47,8 @@ func LowerASCII(text string) string {
 	}
 	return string(b)
 }
+
+// Clause returns a keyword followed by a list, or "" if the list is empty.
+func Clause(keyword string, list []string, separator string) string {
+	return When(len(list) > 0, keyword+strings.Join(list, separator))
+}

@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"datapunk/cluster/rpc"
+	"datapunk/internal/maputil"
 	"datapunk/kv"
 	"datapunk/kv/shard/commit"
 	"datapunk/kv/txn"
@@ -39,10 +40,7 @@ func (f *fence) pass(p *participant, generation uint64, primary bool) error {
 	if generation < f.generation {
 		return errFenced
 	}
-	if f.committing == nil {
-		f.committing = map[*participant]inFlightCommit{}
-	}
-	f.committing[p] = inFlightCommit{primary, make(chan struct{})}
+	maputil.Put(&f.committing, p, inFlightCommit{primary, make(chan struct{})})
 	return nil
 }
 

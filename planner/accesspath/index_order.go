@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/costsize"
 	"datapunk/planner/ordering"
@@ -42,11 +43,7 @@ func (s *Selector) indexOrders(scan *plan.Scan, keys []plan.SortKey) iter.Seq[*p
 }
 
 func keyExprsOf(keys []plan.SortKey) []expr.Expr {
-	values := make([]expr.Expr, len(keys))
-	for i, k := range keys {
-		values[i] = k.Expr
-	}
-	return values
+	return sliceutil.Map(keys, func(k plan.SortKey) expr.Expr { return k.Expr })
 }
 
 // OrderedScan returns the plan node that replaces scan by way, one of its alternatives from OrderedPaths, read forwards

@@ -166,7 +166,7 @@ func (s *Split) target(e expr.Expr) int {
 // query reads it.
 func (s *Split) column(e expr.Expr) expr.Expr {
 	i := s.target(e)
-	return columnOf(s.cols[i])
+	return logical.ColumnExpr(s.cols[i])
 }
 
 // Columns returns the result columns of the fragment.

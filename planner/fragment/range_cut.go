@@ -100,15 +100,11 @@ func preservedSides(join *logical.Join, other func(logical.FromItem) logical.Fro
 	return &j
 }
 
-func columnOf(c logical.Col) *expr.Column {
-	return &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: c.ID, Name: c.Name}
-}
-
 // column returns the table's column with a number, or nil if the reference lacks it.
 func (m divisibleRef) column(number int16) *expr.Column {
 	for _, col := range m.Cols {
 		if col.Number == number {
-			return columnOf(col)
+			return logical.ColumnExpr(col)
 		}
 	}
 	return nil
@@ -173,7 +169,7 @@ func (f *Statistics) candidates(q *logical.Query, n int) (ordered []*Cut, byKey 
 // cut returns the division of a query into n ranges of column col of table reference m. It returns nil if m is inside a
 // grouped subquery whose groups would then be spread over several fragments.
 func (f *Statistics) cut(q *logical.Query, m divisibleRef, col logical.Col, n int) *Cut {
-	column := columnOf(col)
+	column := logical.ColumnExpr(col)
 	same := classOf(column, m.in, f.Env.Functions)
 	if slices.ContainsFunc(m.within, func(around *logical.Query) bool { return !groupedBy(around, same) }) {
 		return nil

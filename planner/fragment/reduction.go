@@ -118,12 +118,12 @@ func nullIfEmpty(q *logical.Query) bool {
 // literal reports whether an expression is computed only from constants and parameters.
 func literal(e expr.Expr) bool {
 	return expr.Every(e, func(e expr.Expr) bool {
-switch e.(type) {
-case *expr.Const, *expr.Param, *expr.Call, *expr.Cast:
-return true
-}
-return false
-})
+		switch e.(type) {
+		case *expr.Const, *expr.Param, *expr.Call, *expr.Cast:
+			return true
+		}
+		return false
+	})
 }
 
 // reorderable reports whether a query's predicates may be tested in any order, and on other nodes.
@@ -251,7 +251,7 @@ func (r reader) subsumedBy(other reader) bool {
 	mine := func(e expr.Expr) expr.Expr {
 		if c, ok := e.(*expr.Column); ok {
 			if i := slices.IndexFunc(other.table.Cols, func(col logical.Col) bool { return col.ID == c.ID }); i >= 0 {
-				return columnOf(r.table.Cols[i])
+				return logical.ColumnExpr(r.table.Cols[i])
 			}
 		}
 		return nil
@@ -289,7 +289,7 @@ func (s *reducer) finish() bool {
 		if c.Number <= 0 {
 			return false
 		}
-		target := logical.Target{ID: s.newID(), Name: c.Name, Expr: columnOf(c)}
+		target := logical.Target{ID: s.newID(), Name: c.Name, Expr: logical.ColumnExpr(c)}
 		c.Number, c.ID = 0, target.ID
 		rows.Targets, s.cte.Cols = append(rows.Targets, target), append(s.cte.Cols, c)
 		for _, r := range s.readers {

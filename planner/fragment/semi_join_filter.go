@@ -26,7 +26,7 @@ func (s *reducer) semiJoinFilters(table *logical.TableRef, queries []*logical.Qu
 		if c.Number <= 0 || !hasOrder(c.Type, s.Env.Functions) {
 			continue
 		}
-		same := classOf(columnOf(c), queries[0], s.Env.Functions)
+		same := classOf(logical.ColumnExpr(c), queries[0], s.Env.Functions)
 		for _, q := range queries {
 			same.extend(q)
 			for _, other := range preservedTables(q) {
@@ -67,9 +67,9 @@ func matchInTable(cond expr.Expr,
 
 // filterPredicate returns a filter as the predicate column IN (SELECT key FROM table WHERE conds).
 func (s *reducer) filterPredicate(v semiJoinFilter) expr.Expr {
-	keys := &logical.Query{Targets: []logical.Target{{ID: s.newID(), Name: v.key.Name, Expr: columnOf(v.key)}},
+	keys := &logical.Query{Targets: []logical.Target{{ID: s.newID(), Name: v.key.Name, Expr: logical.ColumnExpr(v.key)}},
 		From: []logical.FromItem{v.table}, Where: expr.Conjoin(v.conds)}
-	column, key := columnOf(v.column), columnOf(v.key)
+	column, key := logical.ColumnExpr(v.column), logical.ColumnExpr(v.key)
 	key.ID = keys.Targets[0].ID
 	test := &expr.Call{Typing: expr.Bool(), Func: v.equals.Func, Operator: v.equals.OID, Form: expr.AsOperator,
 		Args: []expr.Expr{column, key}}

@@ -9,6 +9,7 @@ import (
 
 	"datapunk/internal/regex"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 )
 
 const (
@@ -214,8 +215,7 @@ func (x item) String() string {
 	if x.list == nil {
 		return quoted(x.word)
 	}
-	words := sliceutil.Map(x.list, item.String)
-	return "(" + strings.Join(words, " ") + ")"
+	return "(" + textutil.Join(x.list, " ", item.String) + ")"
 }
 
 func quoted(word string) string {

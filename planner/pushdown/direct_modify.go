@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/textutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/fdw"
@@ -65,9 +66,9 @@ func (t *translator) skipUnreturned(r *relation, change *logical.Change) {
 }
 
 func (t *translator) modifySQL(r *relation, command fdw.Command, change *logical.Change) string {
-	n, where := t.scans[0], clause(" WHERE ", r.where, " AND ")
+	n, where := t.scans[0], textutil.Clause(" WHERE ", r.where, " AND ")
 	if command == fdw.Delete {
-		return "DELETE FROM " + r.from + clause(" USING ", r.using, ", ") + where
+		return "DELETE FROM " + r.from + textutil.Clause(" USING ", r.using, ", ") + where
 	}
 	var assignments []string
 	for i, value := range change.Values {
@@ -75,7 +76,7 @@ func (t *translator) modifySQL(r *relation, command fdw.Command, change *logical
 		assignments = append(assignments,
 			n.Source.Columns[n.Foreign.Index(number)].Name+" = "+t.Untyped(t.inline(r, value), r.columns))
 	}
-	return "UPDATE " + r.from + clause(" SET ", assignments, ", ") + clause(" FROM ", r.using, ", ") + where
+	return "UPDATE " + r.from + textutil.Clause(" SET ", assignments, ", ") + textutil.Clause(" FROM ", r.using, ", ") + where
 }
 
 // joinTarget translates a join in which one side is the target table of a remote UPDATE or DELETE. The other side of an

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"datapunk/internal/textutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/fdw"
@@ -76,7 +77,7 @@ func (t *translator) combine(left, right *relation) *relation {
 func (r *relation) joinSQL(kind logical.JoinKind, left, right *relation, on []string) {
 	r.from, r.where, r.joined = left.from, left.where, left.joined
 	if test, ok := map[logical.JoinKind]string{logical.Semi: "EXISTS", logical.Anti: "NOT EXISTS"}[kind]; ok {
-		r.where = append(r.where, test+" (SELECT 1 FROM "+right.from+clause(" WHERE ", on, " AND ")+")")
+		r.where = append(r.where, test+" (SELECT 1 FROM "+right.from+textutil.Clause(" WHERE ", on, " AND ")+")")
 		r.columns, r.computed, r.product = left.columns, left.computed, left.product
 		return
 	}
@@ -84,7 +85,7 @@ func (r *relation) joinSQL(kind logical.JoinKind, left, right *relation, on []st
 		right.from = "(" + right.from + ")"
 	}
 	keyword := [...]string{logical.Inner: " JOIN ", logical.Left: " LEFT JOIN ", logical.Full: " FULL JOIN "}[kind]
-	r.from, r.joined = left.from+keyword+right.from+cmp.Or(clause(" ON ", on, " AND "), " ON 1 = 1"), true
+	r.from, r.joined = left.from+keyword+right.from+cmp.Or(textutil.Clause(" ON ", on, " AND "), " ON 1 = 1"), true
 }
 
 // nullable prepares r to be the nullable side of a remote outer join, and reports whether it had to be wrapped in a

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/internal/textutil"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/fdw"
@@ -93,13 +94,6 @@ func (t *translator) inline(r *relation, e expr.Expr) expr.Expr {
 	return inlined
 }
 
-func clause(keyword string, items []string, separator string) string {
-	if len(items) == 0 {
-		return ""
-	}
-	return keyword + strings.Join(items, separator)
-}
-
 func (t *translator) selectSQL(r *relation, list []string, sorted bool) string {
 	var keys []string
 	for _, k := range r.order {
@@ -112,8 +106,8 @@ func (t *translator) selectSQL(r *relation, list []string, sorted bool) string {
 		nothing = "count(*)"
 	}
 	return "SELECT " + cmp.Or(strings.Join(list, ", "), nothing) + " FROM " + r.from +
-		clause(" WHERE ", r.where, " AND ") +
-		clause(" GROUP BY ", r.groupBy, ", ") + clause(" ORDER BY ", keys, ", ") + r.limit + r.lock
+		textutil.Clause(" WHERE ", r.where, " AND ") +
+		textutil.Clause(" GROUP BY ", r.groupBy, ", ") + textutil.Clause(" ORDER BY ", keys, ", ") + r.limit + r.lock
 }
 
 // nest wraps the SELECT built so far in a subquery, and makes r a new SELECT from that subquery, to which further

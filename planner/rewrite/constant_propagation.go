@@ -27,15 +27,13 @@ func ConstantEqualities(conds []expr.Expr) map[expr.ColumnID]*expr.Call {
 
 // RowIndependent reports whether an expression has the same value for every row.
 func RowIndependent(e expr.Expr) bool {
-	ok := !HasEffects(e)
-	expr.Walk(e, func(e expr.Expr) bool {
+	return !HasEffects(e) && !expr.Contains(e, func(e expr.Expr) bool {
 		switch e.(type) {
 		case *expr.Column, *expr.Subquery, *expr.CaseValue:
-			ok = false
+			return true
 		}
-		return ok
+		return false
 	})
-	return ok
 }
 
 // PropagateConstants replaces a = b by b = 5 if a = 5 is known, so that each relation can be filtered on its own. equal

@@ -76,18 +76,16 @@ func (s *constantSet) isExternal(e expr.Expr) bool {
 			return false
 		}
 	}
-	ok := true
-	expr.Walk(e, func(e expr.Expr) bool {
+	return !HasEffects(e) && !expr.Contains(e, func(e expr.Expr) bool {
 		switch n := e.(type) {
 		case *expr.Aggregate, *expr.Window, *expr.Grouping, *expr.CaseValue:
 			// these depend on the rows, even without referencing a column
-			ok = false
+			return true
 		case *expr.Call:
-			ok = ok && !n.Func.ReturnsSet
+			return n.Func.ReturnsSet
 		}
-		return ok
+		return false
 	})
-	return ok && !HasEffects(e)
 }
 
 // close adds to the set every expression that the query's equalities make equal to a member or to a constant, until

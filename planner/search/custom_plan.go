@@ -98,10 +98,9 @@ func (c sensitiveColumns) meetParameter(result *types.Type, operands ...expr.Exp
 		return false
 	}
 	for _, e := range operands {
-		expr.Walk(e, func(e expr.Expr) bool {
+		found = found || expr.Contains(e, func(e expr.Expr) bool {
 			column, ok := e.(*expr.Column)
-			found = found || ok && slices.Contains(names, column.Name)
-			return !found
+			return ok && slices.Contains(names, column.Name)
 		})
 	}
 	return found

@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 	"strconv"
@@ -180,10 +181,7 @@ func (c *Conn) report(kind byte, e *pgerr.Error) {
 			c.text(value)
 		}
 	}
-	severity := e.Severity
-	if severity == "" {
-		severity = "ERROR"
-	}
+	severity := cmp.Or(e.Severity, "ERROR")
 	field('S', severity)
 	field('V', severity)
 	field('C', string(e.Code))

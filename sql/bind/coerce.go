@@ -3,10 +3,9 @@ package bind
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"datapunk/internal/pgerr"
-	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -616,7 +615,7 @@ func (co *coercer) supported(fn *function.Func) error {
 
 // FormatTypes formats a list of types for an error message.
 func (ns *namespace) FormatTypes(list []*types.Type) string {
-	return strings.Join(sliceutil.Map(list, ns.FormatType), ", ")
+	return textutil.Commas(list, ns.FormatType)
 }
 
 // Implicit reports whether there is an implicit cast between two types.

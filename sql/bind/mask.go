@@ -80,7 +80,7 @@ func (ac *accessTracker) beneathMasks(item logical.FromItem) logical.FromItem {
 func (b *Binder) maskedValues(q *query, rel *desc.Relation, raw []logical.Col, rules mask.Rules) ([]expr.Expr, error) {
 	values := make([]expr.Expr, len(raw))
 	for i, c := range raw {
-		values[i] = columnOfRow(c)
+		values[i] = logical.ColumnExpr(c)
 		if c.Number < 0 && c.Type == types.Tid { // it is derived from the primary key
 			values[i] = nullOf(c)
 		}

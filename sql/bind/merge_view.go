@@ -75,7 +75,7 @@ func (b *Binder) mergeRows(q *query, t *logical.TableRef, n *pg.RangeVar) (logic
 	for _, w := range q.through.old.where {
 		filter := &logical.Query{From: []logical.FromItem{rows}, Where: w.Expr, Volatile: q.volatile}
 		for _, c := range t.Cols {
-			filter.Targets = append(filter.Targets, logical.Target{ID: c.ID, Name: c.Name, Expr: columnOfRow(c)})
+			filter.Targets = append(filter.Targets, logical.Target{ID: c.ID, Name: c.Name, Expr: logical.ColumnExpr(c)})
 		}
 		rows = &logical.SubqueryRef{Query: filter, Alias: w.View.Name, Cols: t.Cols, Barrier: true}
 	}

@@ -408,7 +408,7 @@ func (b *Binder) meet(rel *desc.Relation, q *logical.Query) *meeting {
 	}
 	if q.Command == logical.Update {
 		for _, c := range m.old {
-			m.fresh[c.Number] = columnOfRow(c)
+			m.fresh[c.Number] = logical.ColumnExpr(c)
 		}
 		for i, n := range q.Change.Columns {
 			m.fresh[n] = q.Change.Values[i]
@@ -426,10 +426,6 @@ func (m *meeting) generate() {
 	for _, g := range m.query.Change.Generated {
 		m.fresh[g.Column] = over(g.Expr, m.query.Change.NewRow, row)
 	}
-}
-
-func columnOfRow(c logical.Col) expr.Expr {
-	return &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: c.ID, Name: c.Name}
 }
 
 // sourceRef returns a FROM item for the source of INSERT, with the same column IDs.
@@ -455,7 +451,7 @@ func (m *meeting) scope(b *Binder) *scope {
 		src.cols, src.exprs[c.ID] = append(src.cols, c), value
 	}
 	for _, c := range m.old {
-		offer(old, c, columnOfRow(c))
+		offer(old, c, logical.ColumnExpr(c))
 	}
 	for i := range m.rel.Columns {
 		c, number := &m.rel.Columns[i], int16(i+1)
@@ -518,17 +514,15 @@ func (m *meeting) join(q *logical.Query, rows bool, cond expr.Expr) error {
 
 // reads reports whether an expression references the old rows.
 func (m *meeting) reads(e expr.Expr) bool {
-	found := false
-	expr.Walk(e, func(e expr.Expr) bool {
+	return expr.Contains(e, func(e expr.Expr) bool {
 		switch x := e.(type) {
 		case *expr.Column:
-			found = found || named([]expr.ColumnID{x.ID}, m.old)
+			return named([]expr.ColumnID{x.ID}, m.old)
 		case *expr.Subquery:
-			found = found || named(x.Outer, m.old)
+			return named(x.Outer, m.old)
 		}
-		return !found
+		return false
 	})
-	return found
 }
 
 // selected converts the source of INSERT to a SELECT, to which FROM and WHERE can be added.
@@ -566,7 +560,7 @@ func (m *meeting) restrict(conds []expr.Expr) {
 	default:
 		s := &logical.Query{From: m.from, Where: expr.Conjoin(conds)}
 		for _, c := range m.from[0].(*logical.SubqueryRef).Cols {
-			s.Targets = append(s.Targets, logical.Target{ID: c.ID, Name: c.Name, Expr: columnOfRow(c)})
+			s.Targets = append(s.Targets, logical.Target{ID: c.ID, Name: c.Name, Expr: logical.ColumnExpr(c)})
 		}
 		q.Change.Source = s
 	}

@@ -111,7 +111,7 @@ func (b *Binder) ruleVersions(replaced, action *logical.Change, list []logical.T
 		var row []expr.Expr
 		for i := range version.Cols {
 			version.Cols[i].ID = b.newColumn(b.home.of(version.Cols[i].ID))
-			row = append(row, columnOfRow(version.Cols[i]))
+			row = append(row, logical.ColumnExpr(version.Cols[i]))
 		}
 		for i, c := range asked.Cols {
 			if c.Number > 0 {

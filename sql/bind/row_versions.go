@@ -37,7 +37,7 @@ func (b *Binder) versionsRef(s *scope, f *function.Func, n *pg.RangeVar) (logica
 		if i < len(raw) {
 			c = raw[i]
 		} else {
-			values = append(values, columnOfRow(c))
+			values = append(values, logical.ColumnExpr(c))
 		}
 		c.ID = b.newColumn(s.q)
 		ref.Cols = append(ref.Cols, c)

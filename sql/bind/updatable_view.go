@@ -174,10 +174,7 @@ func (b *Binder) behind(f *face, v *through, l level, query *logical.Query, verb
 		}
 		put = func(e expr.Expr) expr.Expr { return over(e, item.Cols, inner) }
 	}
-	out := make([]expr.Expr, len(visible))
-	for i, t := range visible {
-		out[i] = put(t.Expr)
-	}
+	out := sliceutil.Map(visible, func(t logical.Target) expr.Expr { return put(t.Expr) })
 	f.where = append(f.where, logical.CheckExpr{View: l.rel, Expr: put(query.Where)})
 	return out, nil
 }
@@ -189,7 +186,7 @@ func (v *through) shareSystemColumns() {
 	var shared []expr.Expr
 	for i, c := range v.fresh.table.Cols {
 		if c.Number < 0 {
-			own, shared = append(own, c), append(shared, columnOfRow(v.old.table.Cols[i]))
+			own, shared = append(own, c), append(shared, logical.ColumnExpr(v.old.table.Cols[i]))
 		}
 	}
 	for i, e := range v.fresh.columns {
@@ -219,7 +216,7 @@ func over(e expr.Expr, cols []logical.Col, values []expr.Expr) expr.Expr {
 func correlated(x *expr.Subquery, cols []logical.Col, values []expr.Expr) expr.Expr {
 	row, outer := &logical.SubqueryRef{Query: &logical.Query{}, Alias: "outer", Lateral: true}, []expr.ColumnID{}
 	add := func(list ...expr.ColumnID) {
-			outer = sliceutil.AppendUnique(outer, list...)
+		outer = sliceutil.AppendUnique(outer, list...)
 	}
 	for _, id := range x.Outer {
 		i := slices.IndexFunc(cols, func(c logical.Col) bool { return c.ID == id })
@@ -246,7 +243,7 @@ func correlated(x *expr.Subquery, cols []logical.Col, values []expr.Expr) expr.E
 	inner := sourceRef(x.Query.(*logical.Query))
 	around := &logical.Query{From: []logical.FromItem{row, inner}, Outer: outer, Volatile: inner.Query.Volatile}
 	for _, c := range inner.Cols {
-		around.Targets = append(around.Targets, logical.Target{ID: c.ID, Name: c.Name, Expr: columnOfRow(c)})
+		around.Targets = append(around.Targets, logical.Target{ID: c.ID, Name: c.Name, Expr: logical.ColumnExpr(c)})
 	}
 	y := *x
 	y.Query, y.Outer = around, outer

@@ -52,12 +52,7 @@ func (b *Binder) setClause(s *scope, nodes []*pg.Node, rel *desc.Relation) ([]lo
 	}
 	var out []logical.Assign
 	place := func(number int16) int {
-		for i := range out {
-			if out[i].Column == number {
-				return i
-			}
-		}
-		return -1
+		return slices.IndexFunc(out, func(a logical.Assign) bool { return a.Column == number })
 	}
 	for i, node := range nodes {
 		r := node.GetResTarget()

@@ -3,11 +3,11 @@ package deparse
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/kv"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -132,7 +132,7 @@ func (p *printer) trail(t *logical.SearchCycleColumns) {
 		return
 	}
 	quoted := func(list []string) string {
-		return strings.Join(sliceutil.Map(list, p.ident), ", ")
+		return textutil.Commas(list, p.ident)
 	}
 	if s := t.Search; s != nil {
 		p.write(" SEARCH ", map[bool]string{false: "DEPTH", true: "BREADTH"}[s.Breadth], " FIRST BY ", quoted(s.By), " SET ", p.ident(s.Set))

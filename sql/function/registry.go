@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/internal/compat"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -372,8 +373,7 @@ func (r *Registry) FindOperator(name string, left, right *types.Type) *Operator 
 
 // Signature is the name with the argument types: sum(int4).
 func (f *Func) Signature() string {
-	names := sliceutil.Map(f.Args, func(t *types.Type) string { return t.Name })
-	return f.Name + "(" + strings.Join(names, ",") + ")"
+	return f.Name + "(" + textutil.Join(f.Args, ",", func(t *types.Type) string { return t.Name }) + ")"
 }
 
 // catalogRows has placeholders for the row types of system catalogs that built-in functions take. The catalog has types of the

@@ -2,6 +2,7 @@ package function
 
 import (
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/record"
@@ -49,9 +50,5 @@ func SpreadRow(columns []*vector.Vector, at int, v *vector.Vector, i int, typeOf
 
 // TypesOf returns the types of vectors.
 func TypesOf(columns []*vector.Vector) []*types.Type {
-	list := make([]*types.Type, len(columns))
-	for i, c := range columns {
-		list[i] = c.Type
-	}
-	return list
+	return sliceutil.Map(columns, func(c *vector.Vector) *types.Type { return c.Type })
 }

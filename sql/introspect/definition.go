@@ -9,6 +9,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
@@ -516,8 +517,7 @@ func (d printer) options(list []string) string {
 }
 
 func (d printer) columnNames(t *desc.Relation, numbers []int16) string {
-	list := sliceutil.Map(numbers, func(n int16) string { return d.ident(t.Columns[n-1].Name) })
-	return strings.Join(list, ", ")
+	return textutil.Commas(numbers, func(n int16) string { return d.ident(t.Columns[n-1].Name) })
 }
 
 // domainCheck prints the expression of a domain's constraint.

@@ -679,3 +679,8 @@ type ConflictKey struct {
 	Collation types.OID // 0: any
 	Class     string    // operator class; "" matches any
 }
+
+// ColumnExpr returns a reference to a column.
+func ColumnExpr(c Col) *expr.Column {
+	return &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: c.ID, Name: c.Name}
+}

@@ -1,15 +1,12 @@
 package plpgsql
 
 import (
-	"strconv"
 	"strings"
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
 	"datapunk/types"
 )
-
-func itoa(n int) string { return strconv.Itoa(n) }
 
 // declarations parses the declarations between DECLARE and BEGIN.
 func (p *parse) declarations() error {

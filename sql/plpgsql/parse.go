@@ -2,6 +2,7 @@ package plpgsql
 
 import (
 	"cmp"
+	"strconv"
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -178,7 +179,7 @@ func (p *parse) parameters() error {
 	var names []string
 	p.f.Params = len(p.Args)
 	for i, a := range p.Args {
-		n := p.variable("$"+itoa(i+1), 0, a.Type, -1)
+		n := p.variable("$"+strconv.Itoa(i+1), 0, a.Type, -1)
 		if a.Mode != 'o' && a.Mode != 't' {
 			p.f.Args = append(p.f.Args, n)
 		}

@@ -2,6 +2,7 @@ package plpgsql
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"datapunk/internal/pgerr"
@@ -259,7 +260,7 @@ func (p *parse) choice(line Line) (Stmt, error) {
 		if s.Test, err = p.expression("when"); err != nil {
 			return nil, err
 		}
-		name = "__Case__Variable_" + itoa(len(p.f.Data)) + "__"
+		name = "__Case__Variable_" + strconv.Itoa(len(p.f.Data)) + "__"
 		s.Value = p.variable(name, line, types.Int4, -1)
 		p.f.Data[s.Value].Moves = true
 	}

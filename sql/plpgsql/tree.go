@@ -10,11 +10,13 @@
 package plpgsql
 
 import (
+	"strconv"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // Function is a function's text as a tree.
@@ -164,7 +166,7 @@ func (e *Expr) parse() (*pg.Node, []*pg.Node, error) {
 		}
 		name := target.GetColumnRef().GetFields()
 		if n := target.GetParamRef(); n != nil {
-			name = []*pg.Node{{Node: &pg.Node_String_{String_: &pg.String{Sval: "$" + itoa(int(n.Number))}}}}
+			name = []*pg.Node{{Node: &pg.Node_String_{String_: &pg.String{Sval: "$" + strconv.Itoa(int(n.Number))}}}}
 		}
 		path = append(append([]*pg.Node(nil), name...), path...)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
@@ -147,8 +148,7 @@ func is(not bool) string {
 }
 
 func (g *Generator) list(list []expr.Expr, s Scope, separator string) string {
-	texts := sliceutil.Map(list, func(e expr.Expr) string { return g.Expr(e, s) })
-	return strings.Join(texts, separator)
+	return textutil.Join(list, separator, func(e expr.Expr) string { return g.Expr(e, s) })
 }
 
 func (g *Generator) unknownExpr() string {

@@ -14,8 +14,7 @@ func Texts(v *vector.Vector, i int) ([]*string, []Dim, error) {
 	list := make([]*string, a.N)
 	for k := range list {
 		if !a.Elems.Null(k) {
-			s := string(a.Elems.Bytes(k))
-			list[k] = &s
+			list[k] = new(string(a.Elems.Bytes(k)))
 		}
 	}
 	return list, a.Dims, nil

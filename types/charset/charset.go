@@ -205,8 +205,10 @@ func (s *Set) next(b []byte) (n int, err error) {
 }
 
 func ascii(b []byte) bool {
-	if slices.ContainsFunc(b, func(c byte) bool { return c >= 0x80 || c == 0 }) {
-		return false
+	for _, c := range b {
+		if c >= 0x80 || c == 0 {
+			return false
+		}
 	}
 	return true
 }

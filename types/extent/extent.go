@@ -25,7 +25,6 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
-	"slices"
 
 	"datapunk/types"
 	"datapunk/types/geometry"
@@ -204,8 +203,10 @@ func plane(t *types.Type, form []byte) Extent {
 
 // boxed is the extent of a box.
 func boxed(low, high geometry.Point) Extent {
-	if slices.ContainsFunc([]float64{low.X, low.Y, high.X, high.Y}, func(f float64) bool { return f != f }) {
-		return Extent{unmeasurable: true}
+	for _, f := range []float64{low.X, low.Y, high.X, high.Y} {
+		if f != f {
+			return Extent{unmeasurable: true}
+		}
 	}
 	return Extent{low: [2]uint64{ordered(low.X), ordered(low.Y)}, high: [2]uint64{ordered(high.X), ordered(high.Y)}}
 }

@@ -101,8 +101,7 @@ func (c *Context) Money() *locale.Money {
 func (c *Context) Copy() *Context {
 	own := *c
 	if c.Datetime != nil {
-		style := *c.Datetime
-		own.Datetime = &style
+		own.Datetime = new(*c.Datetime)
 	}
 	return &own
 }

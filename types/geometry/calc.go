@@ -2,7 +2,6 @@ package geometry
 
 import (
 	"math"
-	"slices"
 
 	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
@@ -96,8 +95,10 @@ func eq(a, b float64) bool { return a == b || math.Abs(a-b) <= epsilon }
 func lt(a, b float64) bool { return a+epsilon < b }
 func le(a, b float64) bool { return a <= b+epsilon }
 func isNaN(list ...float64) bool {
-	if slices.ContainsFunc(list, func(f float64) bool { return f != f }) {
-		return true
+	for _, f := range list {
+		if f != f {
+			return true
+		}
 	}
 	return false
 }

@@ -1,9 +1,6 @@
 package geometry
 
-import (
-	"math"
-	"slices"
-)
+import "math"
 
 // Bounds is the smallest box around points.
 func Bounds(points []Point) Box {
@@ -153,8 +150,10 @@ func (c *Calc) PolygonContains(p, q Polygon) bool {
 	if !Bounds(p).Contains(Bounds(q)) {
 		return false
 	}
-	if slices.ContainsFunc(segments(q, true), func(s Lseg) bool { return !c.edgeInside(s, p, 0) }) {
-		return false
+	for _, s := range segments(q, true) {
+		if !c.edgeInside(s, p, 0) {
+			return false
+		}
 	}
 	return true
 }

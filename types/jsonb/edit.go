@@ -2,7 +2,6 @@ package jsonb
 
 import (
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -29,8 +28,10 @@ func asElems(b []byte) [][]byte {
 // equal to it, are left out.
 func DeleteKeys(b []byte, keys []string) ([]byte, error) {
 	drop := func(s string) bool {
-		if slices.ContainsFunc(keys, func(k string) bool { return k == s }) {
-			return true
+		for _, k := range keys {
+			if k == s {
+				return true
+			}
 		}
 		return false
 	}

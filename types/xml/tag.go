@@ -1,6 +1,7 @@
 package xml
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 )
@@ -432,9 +433,7 @@ func (p *parser) endTag() {
 		p.at++
 	}
 	if !same {
-		if name == "" {
-			name = "unparsable"
-		}
+		name = cmp.Or(name, "unparsable")
 		p.fault("Opening and ending tag mismatch: %s line %d and %s", last.name, p.line(last.at), name)
 	}
 	p.open = p.open[:len(p.open)-1]

@@ -2,7 +2,6 @@ package xpath
 
 import (
 	"math"
-	"slices"
 
 	"datapunk/types/xml"
 )
@@ -131,8 +130,10 @@ func (r *run) equal(x, y Value, not bool) (Value, error) {
 	case Truth:
 		return ofTruth((x.truth() == y.Truth) != not), nil
 	case Number:
-		if slices.ContainsFunc(x.Nodes, func(n *xml.Node) bool { return (parseNumber(n.Text()) == y.Number) != not }) {
-			return ofTruth(true), nil
+		for _, n := range x.Nodes {
+			if (parseNumber(n.Text()) == y.Number) != not {
+				return ofTruth(true), nil
+			}
 		}
 		return ofTruth(false), nil
 	}

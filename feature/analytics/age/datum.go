@@ -5,6 +5,7 @@ import (
 	"datapunk/feature/analytics/age/agtype"
 	"datapunk/feature/analytics/age/raise"
 	"datapunk/internal/budget"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -19,11 +20,7 @@ func isAgtype(t *types.Type) bool             { return hasForm(t, "age.agtype") 
 func isGraphID(t *types.Type) bool            { return hasForm(t, "age.graphid") }
 
 func arguments(c *function.Call, args []*vector.Vector, i int) []any {
-	values := make([]any, len(args))
-	for k, v := range args {
-		values[k] = load(c.Env.Format, v, i)
-	}
-	return values
+	return sliceutil.Map(args, func(v *vector.Vector) any { return load(c.Env.Format, v, i) })
 }
 
 // load converts a value of any SQL type. The result may share the vector's memory.

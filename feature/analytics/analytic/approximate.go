@@ -3,7 +3,6 @@ package analytic
 import (
 	"encoding/binary"
 	"slices"
-	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -11,7 +10,7 @@ import (
 	"datapunk/feature/analytics/analytic/sketch"
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -85,8 +84,7 @@ func structure(t *types.Type) string {
 	case t.Subtype != nil:
 		return "<" + structure(t.Subtype) + ">"
 	case t.Fields != nil:
-		fields := sliceutil.Map(t.Fields, func(f types.Field) string { return structure(f.Type) })
-		return "(" + strings.Join(fields, ",") + ")"
+		return "(" + textutil.Join(t.Fields, ",", func(f types.Field) string { return structure(f.Type) }) + ")"
 	}
 	return t.Name
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"datapunk/feature/app/api"
+	"datapunk/internal/textutil"
 )
 
 const (
@@ -27,8 +28,7 @@ func (o object) String() string {
 	if o == nil {
 		return "{}"
 	}
-	text, _ := json.Marshal(o) // its values have come from JSON
-	return string(text)
+	return textutil.JSON(o)
 }
 
 // with returns a copy with the changes, in which null removes a member.

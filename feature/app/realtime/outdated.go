@@ -2,13 +2,13 @@ package realtime
 
 import (
 	"slices"
-	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/kv"
 )
 
@@ -129,5 +129,5 @@ func (v *view) readableKey() (names []string) {
 }
 
 func quoteNames(names []string) string {
-	return strings.Join(sliceutil.Map(names, ext.QuoteName), ", ")
+	return textutil.Commas(names, ext.QuoteName)
 }

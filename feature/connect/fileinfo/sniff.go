@@ -2,7 +2,6 @@ package fileinfo
 
 import (
 	"cmp"
-	"encoding/json"
 
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
@@ -10,6 +9,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
 	"datapunk/types/vector"
@@ -126,6 +126,5 @@ func (x *sniffer) file(name string) (_ ext.Row, err error) {
 }
 
 func jsonArray(objects []map[string]any) string {
-	text, _ := json.Marshal(append([]map[string]any{}, objects...)) // of strings and numbers
-	return string(text)
+	return textutil.JSON(append([]map[string]any{}, objects...))
 }

@@ -19,6 +19,7 @@ import (
 	"datapunk/feature/internal/connector"
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 )
@@ -48,8 +49,7 @@ type state struct {
 }
 
 func (s state) String() string {
-	text, _ := json.Marshal(s) // it has only strings
-	return string(text)
+	return textutil.JSON(s)
 }
 
 func openSource(env *function.Env, r fdw.ChangeRequest) (_ *source, err error) {

@@ -10,6 +10,7 @@ import (
 	"datapunk/feature/connect/load"
 	"datapunk/ingest/format/spelling"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/sql/fdw"
 	"datapunk/types"
 )
@@ -99,8 +100,7 @@ func (p *pipeline) members(s ext.Session) ([]*member, error) {
 }
 
 func (t *tableState) encode() string {
-	text, _ := json.Marshal(t) // every field has an encoding
-	return string(text)
+	return textutil.JSON(t)
 }
 
 // saveStates stores the states that have changed. It locks the pipeline first, as the functions that alter it do.

@@ -2,7 +2,6 @@ package pipeline
 
 import (
 	"cmp"
-	"encoding/json"
 	"maps"
 	"slices"
 
@@ -11,6 +10,7 @@ import (
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
 )
@@ -118,6 +118,5 @@ func (p *preview) read(s ext.Session, spec load.FileSpec) error {
 }
 
 func jsonArray[T any](list []T) string {
-	text, _ := json.Marshal(append([]T{}, list...)) // of strings and numbers
-	return string(text)
+	return textutil.JSON(append([]T{}, list...))
 }

@@ -11,6 +11,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/internal/connector"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/sql/fdw"
 	"datapunk/types"
 )
@@ -116,8 +117,7 @@ func (c *connection) definitions(ctx context.Context, r fdw.ChangeRequest) ([]de
 }
 
 func (d *definition) encode() string {
-	text, _ := json.Marshal(d) // every field has an encoding
-	return string(text)
+	return textutil.JSON(d)
 }
 
 func (d *definition) leaf(oid types.OID) *leaf {

@@ -14,7 +14,7 @@ import (
 	"datapunk/feature/internal/remote"
 	"datapunk/feature/internal/remote/pgclient"
 	"datapunk/internal/budget"
-	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -144,8 +144,7 @@ func (m *modification) statement(rows int) string {
 		return param()
 	}
 	list := func(item func(fdw.Column) string) string {
-		items := sliceutil.Map(m.Columns, func(k int) string { return item(m.Table.Columns[k]) })
-		return strings.Join(items, ", ")
+		return textutil.Commas(m.Columns, func(k int) string { return item(m.Table.Columns[k]) })
 	}
 	sql := tableName(m.Table)
 	switch {

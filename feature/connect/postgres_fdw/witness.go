@@ -13,6 +13,7 @@ import (
 	"datapunk/feature/internal/connector"
 	"datapunk/feature/internal/remote/pgclient"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/kv"
 	"datapunk/server/replication/logicalrep"
 	"datapunk/sql/function"
@@ -44,8 +45,7 @@ func (x *stream) history() history {
 }
 
 func (h history) encode() string {
-	text, _ := json.Marshal(h) // every field has an encoding
-	return string(text)
+	return textutil.JSON(h)
 }
 
 func errRestored(format string, position kv.Position) error {

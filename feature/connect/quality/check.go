@@ -66,11 +66,6 @@ func addCheck(s ext.Session, args ext.Row) (any, error) {
 	return nil, nil
 }
 
-// stored runs a query on the extension's tables, which are empty if they do not exist.
-func stored(s ext.Session, sql string, args ...any) ([]ext.Row, error) {
-	return extsql.Stored(s, extension, sql, args...)
-}
-
 // check is a row of datapunk_quality.checks.
 type check struct {
 	id          int64
@@ -79,7 +74,7 @@ type check struct {
 }
 
 func ownedCheck(s ext.Session, name string) (check, error) {
-	rows, err := stored(s, "SELECT id, owner::oid, query, search_path, pg_has_role($2::oid, owner, 'USAGE') FROM datapunk_quality.checks WHERE name = $1",
+	rows, err := extsql.Stored(s, extension, "SELECT id, owner::oid, query, search_path, pg_has_role($2::oid, owner, 'USAGE') FROM datapunk_quality.checks WHERE name = $1",
 		name, s.User().OID)
 	switch {
 	case err != nil:
@@ -193,7 +188,7 @@ func ownResults(s ext.Session, query string) ([]ext.Row, error) {
 	if err != nil {
 		return nil, err
 	}
-	return stored(s, query, s.User().OID, privilege.Masked(c, s.User().OID))
+	return extsql.Stored(s, extension, query, s.User().OID, privilege.Masked(c, s.User().OID))
 }
 
 var checksView = ext.View{OID: 15116, Name: "quality_checks", Grantee: ext.Public, Comment: "The current role's quality checks, with their latest results.",

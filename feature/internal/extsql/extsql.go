@@ -2,8 +2,11 @@
 package extsql
 
 import (
+	"strings"
+
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
 )
 
@@ -45,4 +48,12 @@ func Stored(s ext.Session, extension, sql string, args ...any) ([]ext.Row, error
 		return nil, err
 	}
 	return s.System(sql, args...)
+}
+
+// NeedReadCommitted fails at a higher isolation level. It is for work that must not miss the rows that others have committed.
+func NeedReadCommitted(s ext.Session, what string) error {
+	if !strings.HasPrefix(s.Setting("transaction_isolation"), "read ") {
+		return pgerr.Newf(pgerr.InvalidTransactionState, "%s needs isolation level READ COMMITTED", what)
+	}
+	return nil
 }

@@ -158,7 +158,7 @@ func (m *model) setClause(setting string) (name, clause string) {
 		values = names
 	}
 	name = m.dotted(name)
-	return name, "SET " + name + " TO " + strings.Join(sliceutil.Map(values, literal), ", ")
+	return name, "SET " + name + " TO " + textutil.Commas(values, literal)
 }
 
 // dollarQuoted quotes a routine's body.

@@ -11,12 +11,12 @@ package schemadiff
 
 import (
 	"fmt"
-	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -131,8 +131,7 @@ func Find(s ext.Session, of catalog.Snapshot, names []string) (id desc.ID, label
 
 // Join returns steps as a script.
 func Join(steps []Step) string {
-	lines := sliceutil.Map(steps, func(step Step) string { return step.SQL + ";" })
-	return strings.Join(lines, "\n")
+	return textutil.Join(steps, "\n", func(step Step) string { return step.SQL + ";" })
 }
 
 // script returns the statements that create a model's objects, or only those of a label.

@@ -8,7 +8,7 @@ import (
 	"github.com/dop251/goja"
 
 	"datapunk/internal/pgerr"
-	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/types/format"
 )
 
@@ -82,8 +82,7 @@ func (r *realm) elog(call goja.FunctionCall) goja.Value {
 	if level < 0 || level >= int64(len(levels)) || levels[level] == "" {
 		r.check(pgerr.New(pgerr.InvalidParameterValue, "invalid error level"))
 	}
-	parts := sliceutil.Map(call.Arguments[1:], messageText)
-	message := strings.Join(parts, " ")
+	message := textutil.Join(call.Arguments[1:], " ", messageText)
 	if levels[level] == "ERROR" {
 		r.check(pgerr.New(pgerr.InternalError, message))
 	}

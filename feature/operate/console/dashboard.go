@@ -6,6 +6,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/object"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -129,10 +130,10 @@ func dropDashboard(s ext.Session, args ext.Row) (any, error) {
 
 // removeDashboard unpins a dashboard's queries and deletes its row. owner is an OID.
 func removeDashboard(s ext.Session, owner, name string) (found bool, err error) {
-	unpinned, err := ifInstalled(s, "UPDATE datapunk_console.queries SET dashboard = NULL WHERE owner = $1::text::oid AND dashboard = $2 RETURNING 1", owner, name)
+	unpinned, err := extsql.Stored(s, extension, "UPDATE datapunk_console.queries SET dashboard = NULL WHERE owner = $1::text::oid AND dashboard = $2 RETURNING 1", owner, name)
 	if err != nil {
 		return false, err
 	}
-	deleted, err := ifInstalled(s, "DELETE FROM datapunk_console.dashboards WHERE owner = $1::text::oid AND name = $2 RETURNING 1", owner, name)
+	deleted, err := extsql.Stored(s, extension, "DELETE FROM datapunk_console.dashboards WHERE owner = $1::text::oid AND name = $2 RETURNING 1", owner, name)
 	return unpinned != nil || deleted != nil, err
 }

@@ -34,12 +34,8 @@ var savedQueries = ext.View{OID: 15240, Name: "saved_queries", Grantee: ext.Publ
 		{Name: "dashboard", Type: types.Text, Comment: "The dashboard that it is pinned to."},
 		{Name: "saved_at", Type: types.Timestamptz, Comment: "When it was last saved."}},
 	Rows: func(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
-		return ifInstalled(s, "SELECT name, query, chart, dashboard, saved_at FROM datapunk_console.queries WHERE owner = $1", s.User().OID)
+		return extsql.Stored(s, extension, "SELECT name, query, chart, dashboard, saved_at FROM datapunk_console.queries WHERE owner = $1", s.User().OID)
 	}}
-
-func ifInstalled(s ext.Session, sql string, args ...any) ([]ext.Row, error) {
-	return extsql.Stored(s, extension, sql, args...)
-}
 
 func save(s ext.Session, args ext.Row) (any, error) {
 	name, query, chart, dashboard := args.Text(0), args.Text(1), args.Text(2), args.Text(3)
@@ -64,7 +60,7 @@ func save(s ext.Session, args ext.Row) (any, error) {
 }
 
 func drop(s ext.Session, args ext.Row) (any, error) {
-	dropped, err := ifInstalled(s, "DELETE FROM datapunk_console.queries WHERE owner = $1 AND name = $2 RETURNING 1", s.User().OID, args.Text(0))
+	dropped, err := extsql.Stored(s, extension, "DELETE FROM datapunk_console.queries WHERE owner = $1 AND name = $2 RETURNING 1", s.User().OID, args.Text(0))
 	if err == nil && dropped == nil {
 		err = pgerr.Newf(pgerr.UndefinedObject, "saved query \"%s\" does not exist", args.Text(0))
 	}

@@ -14,7 +14,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/internal/workload"
 	"datapunk/types"
 )
@@ -145,6 +145,5 @@ func topStatements(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 func validText(text string) string { return strings.ToValidUTF8(text, string(utf8.RuneError)) }
 
 func arrayText(values []float64) string {
-	texts := sliceutil.Map(values, func(v float64) string { return strconv.FormatFloat(round(v), 'f', -1, 64) })
-	return "{" + strings.Join(texts, ",") + "}"
+	return "{" + textutil.Join(values, ",", func(v float64) string { return strconv.FormatFloat(round(v), 'f', -1, 64) }) + "}"
 }

@@ -260,8 +260,10 @@ func (p *tablePair) net() changes {
 				list[i].new, list[same[0]].old, removed[key] = nil, nil, same[1:]
 			}
 		}
-		if slices.ContainsFunc(list, func(c change) bool { return (c.old != nil || c.new != nil) && !yield(c, nil) }) {
-			return
+		for _, c := range list {
+			if (c.old != nil || c.new != nil) && !yield(c, nil) {
+				return
+			}
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package branch
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"slices"
@@ -51,7 +52,7 @@ func (m *merge) newTableWriter(t *tableMerge) (*tableWriter, error) {
 		}
 		if t.ours != nil {
 			if changed, err := m.r.newPair(t.base, t.ours).differs(); changed || err != nil {
-				return nil, firstError(err, errState("cannot merge because one side has recreated table %s, whose rows the other has changed", t.name))
+				return nil, cmp.Or[error](err, errState("cannot merge because one side has recreated table %s, whose rows the other has changed", t.name))
 			}
 		}
 		t.base, t.ours, t.replaces, t.changes = nil, nil, false, m.r.newPair(nil, t.theirs)
@@ -67,13 +68,6 @@ func (m *merge) newTableWriter(t *tableMerge) (*tableWriter, error) {
 		return w, err
 	}
 	return nil, nil
-}
-
-func firstError(err, otherwise error) error {
-	if err != nil {
-		return err
-	}
-	return otherwise
 }
 
 func (w *tableWriter) mapColumns() error {

@@ -67,7 +67,7 @@ var contractsView = ext.View{OID: 15924, Name: "contracts", Grantee: ext.Public,
 var metrics = ext.MetricSet{Name: "datapunk_contracts", PerDatabase: true,
 	Metrics: []ext.Metric{ext.Gauge.Named("defined", "Data contracts."), ext.Gauge.Named("failing", "Data contracts whose last test failed.")},
 	Rows: func(s ext.Session) ([]ext.Row, error) {
-		return stored(s, "SELECT count(*), count(*) FILTER (WHERE status IN ('failed', 'error')) FROM datapunk_contract.contracts")
+		return extsql.Stored(s, extension, "SELECT count(*), count(*) FILTER (WHERE status IN ('failed', 'error')) FROM datapunk_contract.contracts")
 	}}
 
 func init() {
@@ -88,14 +88,9 @@ func (c *contract) same(other *contract) bool {
 	return c.name == other.name && c.edition == other.edition
 }
 
-// stored runs a query on the extension's tables, which are empty if they do not exist.
-func stored(s ext.Session, sql string, args ...any) ([]ext.Row, error) {
-	return extsql.Stored(s, extension, sql, args...)
-}
-
 // list returns all contracts, or the one of a name.
 func list(s ext.Session, name any) (all []*contract, err error) {
-	rows, err := stored(s, `SELECT name, search_path, role::oid, promises, extract(epoch FROM created_at)::text,
+	rows, err := extsql.Stored(s, extension, `SELECT name, search_path, role::oid, promises, extract(epoch FROM created_at)::text,
 		CASE WHEN NOT promises ? 'has_keys' THEN definition END FROM datapunk_contract.contracts WHERE $1 IS NULL OR name = $1 ORDER BY 1`, name)
 	for _, r := range rows {
 		c := new(contract)

@@ -12,6 +12,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 )
 
 type bound struct {
@@ -27,8 +28,7 @@ func (s subject) count(condition string) string {
 
 // duplicates counts the rows whose values in some columns an earlier row has too. As in a unique index, nulls are distinct.
 func (s subject) duplicates(columns ...string) string {
-	quoted := sliceutil.Map(columns, ext.QuoteName)
-	list := strings.Join(quoted, ", ")
+	list := textutil.Commas(columns, ext.QuoteName)
 	return fmt.Sprintf("SELECT coalesce(pg_catalog.sum(n - 1), 0) FROM (SELECT pg_catalog.count(*) FROM %s WHERE ROW(%s) IS NOT NULL GROUP BY %[2]s) d (n)", s.from, list)
 }
 

@@ -38,7 +38,7 @@ func init() {
 }
 
 func metricRows(s ext.Session) ([]ext.Row, error) {
-	return stored(s, `SELECT (SELECT count(*) FROM datapunk_compliance.receipts), (SELECT count(*) FROM datapunk_compliance.holds WHERE released_at IS NULL),
+	return extsql.Stored(s, extension, `SELECT (SELECT count(*) FROM datapunk_compliance.receipts), (SELECT count(*) FROM datapunk_compliance.holds WHERE released_at IS NULL),
 		coalesce(sum(deleted_rows), 0)::bigint FROM datapunk_compliance.policies`)
 }
 
@@ -65,11 +65,6 @@ func afterDDL(s ext.Session, c *ext.DDLCommand) error {
 		}
 	}
 	return nil
-}
-
-// stored runs a query on the extension's tables, which are empty if they do not exist.
-func stored(s ext.Session, sql string, args ...any) ([]ext.Row, error) {
-	return extsql.Stored(s, extension, sql, args...)
 }
 
 // attempt returns the first row of a query whose failure leaves the transaction usable.
@@ -99,14 +94,6 @@ func inRestore(s ext.Session) bool { return s.Host() == nil }
 
 func readCommitted(s ext.Session) bool {
 	return strings.HasPrefix(s.Setting("transaction_isolation"), "read ")
-}
-
-// needReadCommitted is for work that must not miss the rows that others have committed.
-func needReadCommitted(s ext.Session, name string) error {
-	if !readCommitted(s) {
-		return pgerr.Newf(pgerr.InvalidTransactionState, "%s needs isolation level READ COMMITTED", name)
-	}
-	return nil
 }
 
 func isTable(r *desc.Relation) bool {

@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog/derived"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/textutil"
 	"datapunk/types"
@@ -26,7 +27,7 @@ var holdFunctions = []ext.BuiltinFunction{
 
 // lockHolds serializes the changes of holds.
 func lockHolds(s ext.Session) error {
-	if err := needReadCommitted(s, "changing a legal hold"); err != nil {
+	if err := extsql.NeedReadCommitted(s, "changing a legal hold"); err != nil {
 		return err
 	}
 	if err := s.Install(extension); err != nil {
@@ -172,5 +173,5 @@ var holdsView = ext.View{OID: 15324, Name: "legal_holds", Comment: "The legal ho
 		{Name: "released_at", Type: types.Timestamptz, Comment: "Null while it is in force."},
 		{Name: "released_by", Type: types.Text, Comment: "The role that released it."}},
 	Rows: func(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
-		return stored(s, "SELECT name, subject_table, subject_key, reason, placed_at, placed_by, released_at, released_by FROM datapunk_compliance.holds ORDER BY id")
+		return extsql.Stored(s, extension, "SELECT name, subject_table, subject_key, reason, placed_at, placed_by, released_at, released_by FROM datapunk_compliance.holds ORDER BY id")
 	}}

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/feature/internal/copies"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/textutil"
 	"datapunk/types"
 )
@@ -57,10 +58,10 @@ func keepsColumns(before, after *desc.Relation) bool {
 
 // heldTable returns a table with held rows that meets a condition, or nil. It waits for holds that are being placed.
 func heldTable(s ext.Session, c catalog.Snapshot, condition func(*desc.Relation) bool) (*desc.Relation, error) {
-	if _, err := stored(s, "SELECT version FROM datapunk_compliance.hold_version FOR SHARE"); err != nil {
+	if _, err := extsql.Stored(s, extension, "SELECT version FROM datapunk_compliance.hold_version FOR SHARE"); err != nil {
 		return nil, err
 	}
-	rows, err := stored(s, "SELECT DISTINCT relation::oid FROM datapunk_compliance.held_columns")
+	rows, err := extsql.Stored(s, extension, "SELECT DISTINCT relation::oid FROM datapunk_compliance.held_columns")
 	for _, row := range rows {
 		if r := c.Relation(types.OID(row.Int(0))); r != nil && condition(r) {
 			return r, nil

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/object"
+	"datapunk/feature/internal/extsql"
 	"datapunk/types"
 )
 
@@ -21,7 +22,7 @@ type heldLabel struct {
 var holdsCarrier = object.Carrier{Dump: dumpHolds, Restore: restoreHolds}
 
 func dumpHolds(d object.Dump, add func(desc.ID, any)) error {
-	rows, err := stored(d.Session, `SELECT relation::oid, json_agg(columns), (SELECT json_agg(h ORDER BY id) FROM
+	rows, err := extsql.Stored(d.Session, extension, `SELECT relation::oid, json_agg(columns), (SELECT json_agg(h ORDER BY id) FROM
 			(SELECT holds.*, keys FROM datapunk_compliance.holds JOIN (SELECT hold, json_agg(encode(digest, 'hex')) AS keys
 				FROM datapunk_compliance.held_keys WHERE relation = c.relation GROUP BY hold) k ON hold = id) h)
 		FROM datapunk_compliance.held_columns c GROUP BY relation`)
@@ -75,7 +76,7 @@ func restoreHolds(s ext.Session, text []byte) error {
 
 // unenforcedHolds reports the held tables that lack their triggers, which pg_restore --table leaves out like all others.
 func unenforcedHolds(s ext.Session) (list []ext.Problem, _ error) {
-	rows, err := stored(s, "SELECT DISTINCT relation::oid FROM datapunk_compliance.held_columns ORDER BY 1")
+	rows, err := extsql.Stored(s, extension, "SELECT DISTINCT relation::oid FROM datapunk_compliance.held_columns ORDER BY 1")
 	if len(rows) == 0 {
 		return nil, err
 	}

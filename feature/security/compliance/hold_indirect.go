@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -25,7 +26,7 @@ var coverDigest = []byte("cover")
 
 // subjectTables returns the tables that have held primary keys.
 func subjectTables(s ext.Session, c catalog.Snapshot) (list []*desc.Relation, _ error) {
-	rows, err := stored(s, "SELECT relation::oid, columns FROM datapunk_compliance.held_columns WHERE columns <> '[]'")
+	rows, err := extsql.Stored(s, extension, "SELECT relation::oid, columns FROM datapunk_compliance.held_columns WHERE columns <> '[]'")
 	for _, row := range rows {
 		if r := c.Relation(types.OID(row.Int(0))); r != nil && r.Bound == nil && row.Text(1) == textutil.JSON(primaryColumns(r)) {
 			list = append(list, r)

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/feature/schema/branch"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/textutil"
@@ -133,6 +134,6 @@ var receiptsView = ext.View{OID: 15320, Name: "erasure_receipts", Comment: "The 
 		{Name: "unlinked", Type: types.JSONB, Comment: "The number of other rows that lost their reference, by foreign key."},
 		{Name: "remains", Type: types.JSONB, Comment: "Where the data could still be at that time, and until when."}},
 	Rows: func(s ext.Session, wanted func(string) bool) ([]ext.Row, error) {
-		return stored(s, `SELECT id, erased_at, erased_by, subject_table, subject_key, deleted, unlinked, CASE WHEN $1 THEN remains END
+		return extsql.Stored(s, extension, `SELECT id, erased_at, erased_by, subject_table, subject_key, deleted, unlinked, CASE WHEN $1 THEN remains END
 			FROM datapunk_compliance.receipts ORDER BY id`, wanted("remains"))
 	}}

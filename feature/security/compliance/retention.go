@@ -105,7 +105,7 @@ func noPolicy(r *desc.Relation) error {
 }
 
 func deletePolicy(s ext.Session, r *desc.Relation) (found bool, err error) {
-	rows, err := stored(s, "DELETE FROM datapunk_compliance.policies WHERE relation = $1::oid RETURNING id", r.OID)
+	rows, err := extsql.Stored(s, extension, "DELETE FROM datapunk_compliance.policies WHERE relation = $1::oid RETURNING id", r.OID)
 	if rows != nil {
 		s.OnCommit(s.Host().Jobs().Reload)
 	}
@@ -132,7 +132,7 @@ func expire(s ext.Session, regclass string, batch bool) (deleted int64, err erro
 	if err != nil {
 		return 0, err
 	}
-	rows, err := stored(s, `SELECT time_column, search_path, (now() AT TIME ZONE 'UTC' - drop_after) AT TIME ZONE 'UTC'
+	rows, err := extsql.Stored(s, extension, `SELECT time_column, search_path, (now() AT TIME ZONE 'UTC' - drop_after) AT TIME ZONE 'UTC'
 		FROM datapunk_compliance.policies WHERE relation = $1::oid FOR UPDATE`, r.OID)
 	if rows == nil {
 		return 0, cmp.Or(err, noPolicy(r))
@@ -212,6 +212,6 @@ var policiesView = ext.View{OID: 15328, Name: "retention_policies", Grantee: ext
 		{Name: "last_run", Type: types.Timestamptz, Comment: "Its last success. datapunk.jobs has the failures."},
 		{Name: "deleted_rows", Type: types.Int8, Comment: "By all runs, without cascades."}},
 	Rows: func(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
-		return stored(s, `SELECT relation::oid, time_column, drop_after::text, schedule, pg_get_userbyid(owner), last_run, deleted_rows
+		return extsql.Stored(s, extension, `SELECT relation::oid, time_column, drop_after::text, schedule, pg_get_userbyid(owner), last_run, deleted_rows
 			FROM datapunk_compliance.policies WHERE has_table_privilege($1::oid, relation, 'SELECT') ORDER BY id`, s.User().OID)
 	}}

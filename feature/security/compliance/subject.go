@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/feature/internal/extsql"
 	"datapunk/feature/schema/branch"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -97,7 +98,7 @@ func eraseSubject(s ext.Session, args ext.Row) (any, error) { return eraseWith(s
 // those, and then leaves no receipt.
 func eraseWith(s ext.Session, args ext.Row, repeating bool, borrowed []branch.BorrowedKey) (any, error) {
 	defer branch.Erasing(s)()
-	if err := needReadCommitted(s, "erase_subject"); err != nil {
+	if err := extsql.NeedReadCommitted(s, "erase_subject"); err != nil {
 		return nil, err
 	}
 	if err := s.Install(extension); err != nil {

@@ -40,7 +40,7 @@ func unforced(s ext.Session, c catalog.Snapshot, t *desc.Relation, fn func() err
 
 // convert writes a column's plaintext, which the trigger encrypts if there is a new rule. A restored table has ciphertext already.
 func convert(s ext.Session, c catalog.Snapshot, t *desc.Relation, before, after *rule) error {
-	if err := needReadCommitted(s, "changing the encryption of a column"); err != nil {
+	if err := extsql.NeedReadCommitted(s, "changing the encryption of a column"); err != nil {
 		return err
 	}
 	table, name := ext.QualifiedName(c, t), ext.QuoteName(cmp.Or(before, after).column)

@@ -9,6 +9,7 @@ import (
 
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -147,17 +148,9 @@ func createKey(s ext.Session, args ext.Row) (any, error) {
 	return id, err
 }
 
-// needReadCommitted is for work that must not miss the rows that others have committed.
-func needReadCommitted(s ext.Session, what string) error {
-	if !strings.HasPrefix(s.Setting("transaction_isolation"), "read ") {
-		return pgerr.Newf(pgerr.InvalidTransactionState, "%s needs isolation level READ COMMITTED", what)
-	}
-	return nil
-}
-
 // rotateRootKey wraps all data keys with the current root key, after waiting for transactions that have created one.
 func rotateRootKey(s ext.Session, _ ext.Row) (any, error) {
-	if err := needReadCommitted(s, "rotating the root key"); err != nil {
+	if err := extsql.NeedReadCommitted(s, "rotating the root key"); err != nil {
 		return nil, err
 	}
 	if _, err := s.System("SELECT pg_advisory_xact_lock('vault.keys'::regclass::int, 0)"); err != nil {

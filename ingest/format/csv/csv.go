@@ -8,7 +8,6 @@ package csv
 import (
 	"cmp"
 	"encoding/json"
-	"slices"
 	"strconv"
 	"sync"
 
@@ -68,8 +67,10 @@ func (t *table) null(text []byte, quoted bool) bool {
 	if quoted {
 		return false
 	}
-	if slices.ContainsFunc(t.nulls, func(n string) bool { return string(text) == n }) {
-		return true
+	for _, n := range t.nulls {
+		if string(text) == n {
+			return true
+		}
 	}
 	return false
 }

@@ -9,14 +9,14 @@ import (
 
 	"datapunk/ingest/record"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 )
 
 const version = 1
 
 // EncodeTables returns descriptions of tables as JSON.
 func EncodeTables(tables []*record.Table) string {
-	text, _ := json.Marshal(tables) // every field has an encoding
-	return string(text)
+	return textutil.JSON(tables)
 }
 
 // DecodeTables reverses EncodeTables, and numbers the tables.

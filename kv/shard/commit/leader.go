@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/kv/shard/placement"
 )
@@ -190,15 +191,10 @@ func (l *Leader) isOpen(id TxnID) bool {
 	return open
 }
 
-func (l *Leader) matching(match func(*Pending) bool) (list []*Pending) {
+func (l *Leader) matching(match func(*Pending) bool) []*Pending {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, p := range l.pending {
-		if match(p) {
-			list = append(list, p)
-		}
-	}
-	return list
+	return sliceutil.Filter(l.pending, match)
 }
 
 // InDoubt returns the prepared transactions that have lost their coordinators.

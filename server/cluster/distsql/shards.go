@@ -7,13 +7,12 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/cluster/rpc"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/shard/placement"
@@ -112,8 +111,7 @@ func (h *planner) label(r *shardRequest) string {
 	if r.Exchange == nil {
 		return text
 	}
-	names := sliceutil.Map(r.Exchange.Tables, func(oid types.OID) string { return h.snapshot.Relation(oid).Name })
-	return text + ", hash exchange of " + strings.Join(names, ", ")
+	return text + ", hash exchange of " + textutil.Commas(r.Exchange.Tables, func(oid types.OID) string { return h.snapshot.Relation(oid).Name })
 }
 
 // tryShards replaces a query by its fragments, unless they would return more than maxRows, or most of one table.

@@ -3,10 +3,9 @@ package locking
 import (
 	"fmt"
 	"strconv"
-	"strings"
 
 	"datapunk/internal/pgerr"
-	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/kv"
 )
 
@@ -44,8 +43,7 @@ func WaitMessage(w kv.LongWait, pid int32, pids map[kv.SessionID]int32) *pgerr.E
 			what = "Processes"
 		}
 		list := func(ids []kv.SessionID) string {
-			out := sliceutil.Map(ids, func(id kv.SessionID) string { return strconv.Itoa(int(pids[id])) })
-			return strings.Join(out, ", ")
+			return textutil.Commas(ids, func(id kv.SessionID) string { return strconv.Itoa(int(pids[id])) })
 		}
 		e.Detail = fmt.Sprintf("%s holding the lock: %s. Wait queue: %s.", what, list(w.Holders), list(w.Queue))
 	}

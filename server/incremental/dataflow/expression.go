@@ -36,16 +36,12 @@ func columnOf(id expr.ColumnID, e expr.Expr) logical.Col {
 	return logical.Col{ID: id, Name: "value", Type: e.Type(), Mod: e.Mod(), Collation: e.Collation()}
 }
 
-func reference(c logical.Col) expr.Expr {
-	return &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: c.ID, Name: c.Name}
-}
-
 func references(cols []logical.Col) []expr.Expr {
-	return sliceutil.Map(cols, reference)
+	return sliceutil.Map(cols, func(c logical.Col) expr.Expr { return logical.ColumnExpr(c) })
 }
 
 func targetsOf(cols []logical.Col) []logical.Target {
-	return sliceutil.Map(cols, func(c logical.Col) logical.Target { return logical.Target{ID: c.ID, Expr: reference(c)} })
+	return sliceutil.Map(cols, func(c logical.Col) logical.Target { return logical.Target{ID: c.ID, Expr: logical.ColumnExpr(c)} })
 }
 
 func split(targets []logical.Target) (cols []logical.Col, values []expr.Expr) {

@@ -68,7 +68,7 @@ func (c *Circuit) subquery(q *logical.Query, cols []logical.Col, mark logical.Ma
 			c.bounds[t.ID] = bound
 		}
 		if need[col.ID] {
-			inner[t.ID], renamed = true, append(renamed, logical.Target{ID: col.ID, Expr: reference(columnOf(t.ID, t.Expr))})
+			inner[t.ID], renamed = true, append(renamed, logical.Target{ID: col.ID, Expr: logical.ColumnExpr(columnOf(t.ID, t.Expr))})
 		}
 	}
 	if need[expr.ColumnID(mark)] {

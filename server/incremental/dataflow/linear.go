@@ -79,7 +79,7 @@ func (c *Circuit) union(a, b *stream) *stream {
 func (c *Circuit) flatMap(in *stream, q *logical.Query, from func(input logical.FromItem) logical.FromItem) *stream {
 	cols, _ := split(q.Targets)
 	out, weight := c.newStream(cols), logical.Col{ID: c.env.NewColumn(), Name: "weight", Type: types.Int8, Mod: -1}
-	q.Targets = append(slices.Clip(q.Targets), logical.Target{Expr: reference(weight)})
+	q.Targets = append(slices.Clip(q.Targets), logical.Target{Expr: logical.ColumnExpr(weight)})
 	run := c.delegate(append(slices.Clip(in.cols), weight), q, from)
 	in.consume = func(changes []change) error {
 		return run(func() rowSource {

@@ -33,7 +33,7 @@ func (c *Circuit) query(q *logical.Query, need columnSet) *stream {
 	targets, computed := slices.Clone(q.Targets), wanted.with(q.On...)
 	for _, s := range q.OrderBy {
 		if limited || q.On != nil {
-			order = append(order, expr.Order{Expr: reference(all[s.Target]), Desc: s.Desc, NullsFirst: s.NullsFirst, Using: s.Using})
+			order = append(order, expr.Order{Expr: logical.ColumnExpr(all[s.Target]), Desc: s.Desc, NullsFirst: s.NullsFirst, Using: s.Using})
 			computed[all[s.Target].ID] = true
 		}
 	}
@@ -123,7 +123,7 @@ func (c *Circuit) intern(list *[]logical.Target, e expr.Expr) expr.Expr {
 	if at < 0 {
 		at, *list = len(*list), append(*list, logical.Target{ID: c.env.NewColumn(), Expr: e})
 	}
-	return reference(columnOf((*list)[at].ID, e))
+	return logical.ColumnExpr(columnOf((*list)[at].ID, e))
 }
 
 // grouping compiles a grouped query up to its aggregates, and rewrites slots to read the result.

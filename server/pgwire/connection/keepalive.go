@@ -1,6 +1,7 @@
 package connection
 
 import (
+	"cmp"
 	"syscall"
 
 	"datapunk/internal/platform"
@@ -25,9 +26,7 @@ func (k *keepalives) apply(want session.Keepalives) {
 			before, _ = option.Get(k.conn)
 			k.system[option] = before
 		}
-		if value == 0 {
-			value = before
-		}
+		value = cmp.Or(value, before)
 		_ = option.Set(k.conn, value) // as in PostgreSQL, a value that the system refuses is no error
 	}
 }

@@ -116,8 +116,10 @@ func (r *Request) storages(yield func(kv.StorageID) bool) {
 	if r.Locked == nil {
 		list = slices.AppendSeq(slices.Clip(list), maps.Values(q.partitions))
 	}
-	if slices.ContainsFunc(list, func(storage kv.StorageID) bool { return !yield(storage) }) {
-		return
+	for _, storage := range list {
+		if !yield(storage) {
+			return
+		}
 	}
 	for _, u := range r.Locked {
 		if storage, found := q.partitions[u.Relation]; found && !yield(storage) {

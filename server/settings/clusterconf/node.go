@@ -4,13 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"datapunk/internal/condlock"
 	"datapunk/internal/setting"
-	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/kv"
 	"datapunk/server/auth/hba"
 	"datapunk/server/cluster/member"
@@ -112,8 +111,7 @@ func (n *Node) Reported() bool { return n.reported.Load() }
 
 // ComparedValues returns the node's values of Compared, separated by spaces.
 func (n *Node) ComparedValues() string {
-	values := sliceutil.Map(Compared, func(name string) string { return n.Configuration.Setting(name) })
-	return strings.Join(values, " ")
+	return textutil.Join(Compared, " ", func(name string) string { return n.Configuration.Setting(name) })
 }
 
 // mergeSettings applies a member's report on the leader.

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -511,8 +512,7 @@ var routineKinds = map[pg.ObjectType][]function.Kind{pg.ObjectType_OBJECT_FUNCTI
 
 // signature returns a function's name with its argument types.
 func (b *Binder) signature(f *function.Func) string {
-	args := sliceutil.Map(f.Args, func(t *types.Type) string { return b.FormatType(t) })
-	return f.Name + "(" + strings.Join(args, ", ") + ")"
+	return f.Name + "(" + textutil.Commas(f.Args, func(t *types.Type) string { return b.FormatType(t) }) + ")"
 }
 
 // dropFunctions binds DROP FUNCTION, PROCEDURE and ROUTINE.

@@ -1,7 +1,6 @@
 package array
 
 import (
-	"slices"
 	"strconv"
 
 	"datapunk/internal/pgerr"
@@ -75,8 +74,10 @@ func integers(v *vector.Vector, i int, what string) ([]int32, error) {
 }
 
 func fill(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-	if slices.ContainsFunc(args[1:], func(v *vector.Vector) bool { return v.Null(i) }) {
-		return pgerr.New(pgerr.NullValueNotAllowed, "dimension array or low bound array cannot be null")
+	for _, v := range args[1:] {
+		if v.Null(i) {
+			return pgerr.New(pgerr.NullValueNotAllowed, "dimension array or low bound array cannot be null")
+		}
 	}
 	lengths, err := integers(args[1], i, "Dimension")
 	if err != nil {

@@ -46,8 +46,10 @@ func queries(t function.Table) {
 		for _, word := range decode(a).Words() {
 			have[word] = true
 		}
-		if slices.ContainsFunc(decode(b).Words(), func(word string) bool { return !have[word] }) {
-			return false
+		for _, word := range decode(b).Words() {
+			if !have[word] {
+				return false
+			}
 		}
 		return true
 	}

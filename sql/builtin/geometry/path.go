@@ -2,7 +2,6 @@ package geometry
 
 import (
 	"math"
-	"slices"
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
@@ -60,8 +59,10 @@ func paths(t function.Table) {
 		if a.Closed {
 			return c.Inside(p, a.Points)
 		}
-		if slices.ContainsFunc(a.Segments(), func(s geometry.Lseg) bool { return c.OnSegment(p, s) }) {
-			return true
+		for _, s := range a.Segments() {
+			if c.OnSegment(p, s) {
+				return true
+			}
 		}
 		return false
 	}

@@ -1,7 +1,6 @@
 package json
 
 import (
-	"strconv"
 	"strings"
 
 	"datapunk/internal/compat"
@@ -14,8 +13,6 @@ import (
 	"datapunk/types/jsonb"
 	"datapunk/types/vector"
 )
-
-func itoa(n int) string { return strconv.Itoa(n) }
 
 // spread is loop.Spread with names for the columns of records.
 func spread(c *function.Call, args []*vector.Vector, i int) (values []*vector.Vector, rows []int, ok bool, err error) {

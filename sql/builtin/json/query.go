@@ -2,6 +2,7 @@ package json
 
 import (
 	"slices"
+	"strconv"
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
@@ -244,7 +245,7 @@ func (q *Query) set(value []byte) error {
 		q.reset().SetBytes(0, value)
 		return nil
 	case n.Op == expr.JSONExists && n.T.Root() == types.Int4:
-		return q.setText(itoa(int(kind - jsonb.False)))
+		return q.setText(strconv.Itoa(int(kind - jsonb.False)))
 	}
 	text := string(jsonb.AppendText(nil, value))
 	if n.OmitQuotes || !Structured(n.T) {

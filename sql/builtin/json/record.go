@@ -355,8 +355,10 @@ func recordset(name string, at int) function.Impl {
 		case tree.Kind != jsonb.Array:
 			return nil, invalid("cannot call " + name + " on a scalar")
 		}
-		if slices.ContainsFunc(tree.Children, func(child *jsonb.Tree) bool { return child.Kind != jsonb.Object }) {
-			return nil, invalid("argument of " + name + " must be an array of objects")
+		for _, child := range tree.Children {
+			if child.Kind != jsonb.Object {
+				return nil, invalid("argument of " + name + " must be an array of objects")
+			}
 		}
 		columns := make([]*types.Type, len(fields))
 		for k, field := range fields {

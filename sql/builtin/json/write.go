@@ -2,6 +2,7 @@ package json
 
 import (
 	"math"
+	"strconv"
 
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -25,7 +26,6 @@ func (w Writer) context() *format.Context {
 	}
 	return w.Env.Format
 }
-
 
 func (w Writer) zone() *datetime.Zone {
 	if c := w.context(); c != nil && c.Datetime != nil && c.Datetime.Zone != nil {
@@ -198,7 +198,7 @@ func FieldNames(t *types.Type, b []byte, n int) []string {
 	}
 	names := make([]string, n)
 	for k := range names {
-		if names[k] = "f" + itoa(k+1); k < len(t.Fields) {
+		if names[k] = "f" + strconv.Itoa(k+1); k < len(t.Fields) {
 			names[k] = t.Fields[k].Name
 		}
 	}

@@ -1,8 +1,6 @@
 package loop
 
 import (
-	"slices"
-
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types/array"
@@ -17,8 +15,10 @@ func Put[T any](v *vector.Vector, i int, value T) { vector.Of[T](v)[i] = value }
 
 // AnyNull reports whether any argument is null in row i.
 func AnyNull(args []*vector.Vector, i int) bool {
-	if slices.ContainsFunc(args, func(a *vector.Vector) bool { return a.Null(i) }) {
-		return true
+	for _, a := range args {
+		if a.Null(i) {
+			return true
+		}
 	}
 	return false
 }

@@ -2,7 +2,6 @@ package math
 
 import (
 	"math"
-	"slices"
 
 	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
@@ -68,8 +67,10 @@ func floatOrder[A, B float](_ *function.Call, a *vector.Vector, i int, b *vector
 // checked reports an overflow: an infinite result of finite operands.
 func checked(r float64, operands ...float64) (float64, error) {
 	if math.IsInf(r, 0) {
-		if slices.ContainsFunc(operands, func(o float64) bool { return math.IsInf(o, 0) }) {
-			return r, nil
+		for _, o := range operands {
+			if math.IsInf(o, 0) {
+				return r, nil
+			}
 		}
 		return 0, loop.Overflow()
 	}

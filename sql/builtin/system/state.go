@@ -226,8 +226,7 @@ func commonItems(c *function.Call, data []byte) ([][]any, error) {
 		texts, nulls := make([]*string, len(columns)), make([]bool, len(columns))
 		for i, a := range columns {
 			if nulls[i] = a.Elems.Null(k); !nulls[i] {
-				text := string(format.AppendText(nil, c.Env.Format, a.Elems, k))
-				texts[i] = &text
+				texts[i] = new(string(format.AppendText(nil, c.Env.Format, a.Elems, k)))
 			}
 		}
 		list = append(list, []any{k, texts, nulls, common.Frequencies[k], common.Base[k]})

@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+
+	"datapunk/internal/textutil"
 )
 
 // addFunction adds a computed field, or a field of Query or Mutation, if the signature allows it.
@@ -90,8 +92,7 @@ func defaultValue(sql string, t *Type) string {
 		}
 	case "String":
 		if text, found := strings.CutSuffix(sql, "'::text"); found && strings.HasPrefix(text, "'") {
-			quoted, _ := json.Marshal(strings.ReplaceAll(text[1:], "''", "'")) // cannot fail for a string
-			return string(quoted)
+			return textutil.JSON(strings.ReplaceAll(text[1:], "''", "'"))
 		}
 	}
 	return ""

@@ -161,14 +161,6 @@ func call(function, argument string) string {
 	return function + "(" + argument + ")"
 }
 
-// clause returns "" for an empty list.
-func clause(keyword string, list []string, separator string) string {
-	if len(list) == 0 {
-		return ""
-	}
-	return keyword + strings.Join(list, separator)
-}
-
 func quotedName(c *schema.Column) string { return c.SQL }
 
 // arrayValue returns the input text of an array, for a parameter.

@@ -12,9 +12,9 @@ func (b *builder) callFunction() string {
 	arguments, from := b.arguments()
 	invocation := call(b.Function.SQL, strings.Join(arguments, ", "))
 	if b.Table == nil {
-		return "SELECT " + invocation + " AS " + scalar + clause(" FROM ", from, ", ")
+		return "SELECT " + invocation + " AS " + scalar + textutil.Clause(" FROM ", from, ", ")
 	}
-	return "SELECT result.*" + clause(" FROM ", append(from, invocation+" result("+textutil.Commas(b.Table.Columns, quotedName)+")"), ", ")
+	return "SELECT result.*" + textutil.Clause(" FROM ", append(from, invocation+" result("+textutil.Commas(b.Table.Columns, quotedName)+")"), ", ")
 }
 
 // arguments returns the arguments, and the FROM item that decodes them from JSON if one is needed.

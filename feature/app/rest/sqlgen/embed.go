@@ -10,6 +10,7 @@ import (
 	"datapunk/feature/app/rest/schema"
 	"datapunk/feature/app/rest/syntax"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -27,7 +28,7 @@ type join struct {
 func (j *join) sql() string {
 	rows := j.child.subquery()
 	if !j.toOne {
-		rows = "(SELECT pg_catalog.bool_or(found) AS found" + clause(", ", j.arrays, ", ") + " FROM " + rows + " " + j.name + ")"
+		rows = "(SELECT pg_catalog.bool_or(found) AS found" + textutil.Clause(", ", j.arrays, ", ") + " FROM " + rows + " " + j.name + ")"
 	}
 	if j.inner {
 		return " JOIN LATERAL " + rows + " " + j.name + " ON true"

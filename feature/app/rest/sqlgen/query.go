@@ -7,6 +7,7 @@ import (
 	"datapunk/feature/app/api"
 	"datapunk/feature/app/rest/schema"
 	"datapunk/feature/app/rest/syntax"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -155,11 +156,11 @@ func (q *query) aggregate() {
 
 // selecting returns the query with a select list.
 func (q *query) selecting(list []string) string {
-	sql := "SELECT" + clause(" ", list, ", ") + " FROM " + q.from + " " + q.name
+	sql := "SELECT" + textutil.Clause(" ", list, ", ") + " FROM " + q.from + " " + q.name
 	for _, j := range q.joins {
 		sql += j.sql()
 	}
-	return sql + clause(" WHERE ", q.where, " AND ") + clause(" GROUP BY ", q.group, ", ") + clause(" ORDER BY ", q.order, ", ") + q.paging
+	return sql + textutil.Clause(" WHERE ", q.where, " AND ") + textutil.Clause(" GROUP BY ", q.group, ", ") + textutil.Clause(" ORDER BY ", q.order, ", ") + q.paging
 }
 
 // subquery returns the query with its outputs numbered, and a column found that an outer join makes null.

@@ -35,7 +35,7 @@ func (q *query) requestFilters(command string) string {
 	if q.addFilters(); len(q.where) == 0 && !q.Unfiltered {
 		q.refuse("21000", "%s requires a WHERE clause", command)
 	}
-	return clause(" WHERE ", q.where, " AND ")
+	return textutil.Clause(" WHERE ", q.where, " AND ")
 }
 
 func (b *builder) columnsNamed(names []string) (columns []*schema.Column) {

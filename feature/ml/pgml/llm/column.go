@@ -9,7 +9,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -66,8 +66,7 @@ func (c *column) rows() string {
 
 // each formats the names of some columns and joins the results.
 func (c *column) each(numbers []int16, format, separator string) string {
-	list := sliceutil.Map(numbers, func(number int16) string { return fmt.Sprintf(format, c.quoted(number)) })
-	return strings.Join(list, separator)
+	return textutil.Join(numbers, separator, func(number int16) string { return fmt.Sprintf(format, c.quoted(number)) })
 }
 
 // text is the expression that is embedded.

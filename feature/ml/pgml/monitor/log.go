@@ -3,7 +3,6 @@ package monitor
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"math"
 	"slices"
 	"strconv"
@@ -15,6 +14,7 @@ import (
 	"datapunk/feature/ml/pgml/predict"
 	"datapunk/feature/ml/pgml/registry"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
@@ -80,8 +80,7 @@ func encodeFeatures(p *predict.Prediction) string {
 			}
 		}
 	}
-	text, _ := json.Marshal(values) // cannot fail for finite numbers
-	return string(text)
+	return textutil.JSON(values)
 }
 
 func jsonNumber(x float64) any {

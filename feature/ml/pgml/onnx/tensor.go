@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/internal/budget"
+	"datapunk/internal/sliceutil"
 )
 
 // elementType is TensorProto.DataType.
@@ -83,11 +84,7 @@ func (t *tensor) width() int { return t.shape[position(-1, len(t.shape))] }
 
 func integers(values []float64) []int {
 	must(budget.Check(8 * int64(len(values))))
-	list := make([]int, len(values))
-	for i, x := range values {
-		list[i] = int(max(min(x, math.MaxInt32), math.MinInt32))
-	}
-	return list
+	return sliceutil.Map(values, func(x float64) int { return int(max(min(x, math.MaxInt32), math.MinInt32)) })
 }
 
 func truth(b bool) float64 {

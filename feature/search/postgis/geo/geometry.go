@@ -170,8 +170,10 @@ func (g *Geometry) Leaves() iter.Seq[*Geometry] {
 func (g *Geometry) Paths() iter.Seq[[]Coord] {
 	return func(yield func([]Coord) bool) {
 		g.walk(func(p *Geometry) bool {
-			if slices.ContainsFunc(p.Rings, func(ring []Coord) bool { return len(ring) > 0 && !yield(ring) }) {
-				return false
+			for _, ring := range p.Rings {
+				if len(ring) > 0 && !yield(ring) {
+					return false
+				}
 			}
 			return len(p.Points) == 0 || yield(p.Points)
 		})
