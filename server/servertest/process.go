@@ -13,9 +13,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/jackc/pgx/v5"
 
 	"datapunk/server/config"
 	"datapunk/server/node"
@@ -107,16 +104,4 @@ func (p *Process) Start() {
 func (p *Process) Kill() {
 	_ = p.node.Process.Kill()
 	_ = p.node.Wait()
-}
-
-// Connect connects to the node as soon as it accepts connections.
-func (p *Process) Connect(ctx context.Context) *pgx.Conn {
-	for ctx.Err() == nil {
-		conn, err := pgx.Connect(ctx, "postgres://postgres@"+p.Address+"/postgres?sslmode=disable")
-		if err == nil {
-			return conn
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	return nil
 }

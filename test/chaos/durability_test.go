@@ -16,7 +16,7 @@ func TestDurabilityIsDecidedAtCommit(t *testing.T) {
 	p := &servertest.Process{T: t, Dir: t.TempDir(), Address: servertest.FreeAddress(t)}
 	connect := func() *servertest.Client {
 		p.Start()
-		_ = p.Connect(t.Context()).Close(t.Context())
+		_ = connectWhenUp(t.Context(), p).Close(t.Context())
 		return servertest.Dial(t, "postgres://postgres@"+p.Address+"/postgres?sslmode=disable")
 	}
 	db := connect()

@@ -39,7 +39,7 @@ func (l *pool) take(ctx context.Context) (c pooledConn) {
 	l.opened++
 	c.async = l.allAsync || l.opened%2 == 0
 	l.mu.Unlock()
-	if c.Conn = l.p.Connect(ctx); c.Conn != nil && c.async {
+	if c.Conn = connectWhenUp(ctx, &l.p.Process); c.Conn != nil && c.async {
 		if _, err := c.Exec(ctx, "SET synchronous_commit = off"); err != nil {
 			_ = c.Close(ctx)
 		}

@@ -95,7 +95,7 @@ func (p *play) round(r *rand.Rand, last time.Duration, cut bool) {
 	ctx := context.Background()
 	p.rounds++
 	p.first.Store(0)
-	boss := p.Connect(ctx)
+	boss := connectWhenUp(ctx, &p.Process)
 	servertest.Exec(p.T, boss, historyTables...)
 	_ = boss.Close(ctx)
 
@@ -125,7 +125,7 @@ func (p *play) round(r *rand.Rand, last time.Duration, cut bool) {
 		t.ID = i + 1
 		p.count[t.Outcome]++
 	}
-	boss = p.Connect(ctx)
+	boss = connectWhenUp(ctx, &p.Process)
 	rest, err := p.rest(boss)
 	if err != nil {
 		p.T.Fatal(err)
@@ -354,5 +354,17 @@ func (c *client) transfer(reads bool) error {
 		total += balance
 	}
 	c.note(history.Op{Kind: history.Sum, Value: total})
+	return nil
+}
+
+// connectWhenUp connects to the node as soon as it accepts connections.
+func connectWhenUp(ctx context.Context, p *servertest.Process) *pgx.Conn {
+	for ctx.Err() == nil {
+		conn, err := pgx.Connect(ctx, "postgres://postgres@"+p.Address+"/postgres?sslmode=disable")
+		if err == nil {
+			return conn
+		}
+		time.Sleep(5 * time.Millisecond)
+	}
 	return nil
 }

@@ -2,9 +2,11 @@ package powercut
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -179,7 +181,7 @@ func (c cut) verify(t *testing.T, o config.Options) *nodetest.Conn {
 
 func (c cut) recover(t *testing.T, encrypted bool) {
 	root := t.TempDir()
-	nodetest.Must(t, c.image.Write(root))
+	nodetest.Must(t, writeImage(c.image, root))
 	var key crypt.Source
 	switch {
 	case c.rotated:
@@ -252,4 +254,20 @@ func TestEmptyCertificate(t *testing.T) {
 			t.Error("the certificate whose key was empty has not been kept")
 		}
 	}
+}
+
+// writeImage creates an image's tree in an empty directory.
+func writeImage(image disktest.Image, dir string) error {
+	for _, name := range slices.Sorted(maps.Keys(image)) {
+		var err error
+		if path := filepath.Join(dir, name); name[len(name)-1] == '/' {
+			err = os.MkdirAll(path, 0o700)
+		} else {
+			err = os.WriteFile(path, image[name], 0o600)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -13,11 +13,7 @@ import (
 )
 
 func mapList[T any](list []T, f func(T) any) agtype.List {
-	out := make(agtype.List, len(list))
-	for i, v := range list {
-		out[i] = f(v)
-	}
-	return out
+	return sliceutil.Map(list, f)
 }
 
 // unary adds a function of one value of type T. demand completes the message for any other.

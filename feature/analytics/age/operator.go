@@ -8,16 +8,14 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/analytics/age/agtype"
 	"datapunk/feature/analytics/age/raise"
+	"datapunk/internal/textutil"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 )
 
 func (l *library) operator(op, name, left, right, result string, k kernel) {
 	l.declare(fmt.Sprintf("%s(%s, %s) %s", name, left, right, result), strict, k.impl())
-	estimators := ""
-	if strings.ContainsAny(op, "@?") {
-		estimators = ", RESTRICT = contsel, JOIN = contjoinsel"
-	}
+	estimators := textutil.When(strings.ContainsAny(op, "@?"), ", RESTRICT = contsel, JOIN = contjoinsel")
 	fmt.Fprintf(&l.script, "CREATE OPERATOR %s (LEFTARG = %s, RIGHTARG = %s, FUNCTION = %s%s);\n", op, left, right, name, estimators)
 }
 

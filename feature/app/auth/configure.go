@@ -10,6 +10,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/app/api"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/sql/function"
 	"datapunk/types"
 )
@@ -92,10 +93,7 @@ func checkOption(s ext.Session, p ext.Parameter, value any) (any, error) {
 		}
 	}
 	if b, bounded := bounds[p.Name]; bounded && (value.(int64) < int64(b[0]) || value.(int64) > int64(b[1])) {
-		unit := ""
-		if p.Type == types.IntervalType {
-			unit = " seconds"
-		}
+		unit := textutil.When(p.Type == types.IntervalType, " seconds")
 		return nil, invalid("%s must be between %d and %d%s", p.Name, b[0], b[1], unit)
 	}
 	return value, nil

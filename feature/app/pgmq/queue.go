@@ -8,6 +8,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/sql/function"
 )
 
@@ -78,10 +79,7 @@ func (q queue) create(l layout) error {
 	if err := q.lock(); err != nil {
 		return err
 	}
-	persistence := ""
-	if l.unlogged {
-		persistence = "UNLOGGED"
-	}
+	persistence := textutil.When(l.unlogged, "UNLOGGED")
 	statements := []string{
 		fmt.Sprintf("CREATE %s TABLE IF NOT EXISTS %s OF pgmq.message_record %s", persistence, q.table(), l.definition("enqueued_at", "")),
 		q.createArchive(l),

@@ -94,7 +94,7 @@ func (m *mailbox) put(i item) (temporary bool, err error) {
 	}
 	m.items = append(m.items, i)
 	*m.bytesOf(i) += i.size()
-	m.signal()
+	background.Wake(m.ready)
 	m.wake()
 	return false, nil
 }
@@ -127,7 +127,7 @@ func (m *mailbox) pop() {
 	if m.items = m.items[1:]; len(m.items) == 0 {
 		m.items = nil
 	} else {
-		m.signal()
+		background.Wake(m.ready)
 	}
 }
 
@@ -151,8 +151,4 @@ func (m *mailbox) oldest(position uint64, now time.Time) (uint64, time.Time) {
 		}
 	}
 	return position, now
-}
-
-func (m *mailbox) signal() {
-	background.Wake(m.ready)
 }

@@ -138,13 +138,12 @@ func constant(env *eval.Env, e expr.Expr, absent, unknown int64) int64 {
 		return absent
 	}
 	known := !expr.Calls(e, func(f *function.Func) bool { return !f.IsBuiltin() || f.Volatility != function.Immutable })
-	expr.Walk(e, func(e expr.Expr) bool {
+	known = known && expr.Every(e, func(e expr.Expr) bool {
 		switch e.(type) {
 		case *expr.Const, *expr.Param, *expr.Call, *expr.Cast:
-		default:
-			known = false
+			return true
 		}
-		return known
+		return false
 	})
 	if !known {
 		return unknown

@@ -11,6 +11,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/internal/outbox"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -48,8 +49,7 @@ func (t *task) attemptHTTP(ctx context.Context) error {
 		if ext.SetValue(s.Env().Format, vector.New(types.JSONB, 1), 0, response.Body) == nil {
 			return t.complete(s, response.Body)
 		}
-		quoted, _ := json.Marshal(response.Body) // cannot fail for a string
-		return t.complete(s, string(quoted))
+		return t.complete(s, textutil.JSON(response.Body))
 	})
 }
 

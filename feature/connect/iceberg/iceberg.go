@@ -9,6 +9,7 @@ import (
 	"embed"
 
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/types"
 )
 
@@ -55,10 +56,7 @@ var tablesView = ext.View{OID: 15950, Name: "iceberg_tables", Grantee: ext.Publi
 
 // tableRows leaves out tables of which privileges or row policies hide anything from the role, since the files have it all.
 func tableRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
-	if installed, err := ext.Installed(s, extension); !installed {
-		return nil, err
-	}
-	rows, err := s.System(`SELECT nspname::text, relname::text, pg_get_userbyid(owner), location, schedule, (metadata->>'current-snapshot-id')::bigint,
+	rows, err := extsql.Stored(s, extension, `SELECT nspname::text, relname::text, pg_get_userbyid(owner), location, schedule, (metadata->>'current-snapshot-id')::bigint,
 			json_array_length(metadata->'snapshots'), (metadata->'snapshots'->-1->'summary'->>'total-records')::bigint,
 			to_timestamp((metadata->>'last-updated-ms')::bigint / 1000.0), CASE WHEN state->>'erased' IS NULL THEN state->>'metadata_file' END,
 			CASE WHEN state->>'erased' IS NULL THEN metadata END, c.oid

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/connect/load"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
 	"datapunk/types/vector"
@@ -108,9 +109,8 @@ func (w *worker) system(ctx context.Context, fn func(ext.Session) error) error {
 func (w *worker) recordError(ctx context.Context, failure error) {
 	w.last.failing = true
 	err := w.system(ctx, func(s ext.Session) error {
-		_, err := s.System(`UPDATE datapunk_pipeline.pipelines SET failures = failures + 1, last_error = $3, last_error_at = now()
+		return extsql.Exec(s, `UPDATE datapunk_pipeline.pipelines SET failures = failures + 1, last_error = $3, last_error_at = now()
 			WHERE id = $1 AND version = $2`, w.id, w.version, ext.ErrorText(failure))
-		return err
 	})
 	if err != nil && ctx.Err() == nil {
 		w.host.Logf("could not record the error of pipeline %q: %v", w.name, err)
@@ -254,9 +254,8 @@ func (w *worker) addToLedger(s ext.Session, l load.Ledger) error {
 	if l.Read == 0 {
 		return nil
 	}
-	_, err := s.System(`UPDATE datapunk_pipeline.pipelines SET records_read = coalesce(records_read, loaded + rejected) + $2,
+	return extsql.Exec(s, `UPDATE datapunk_pipeline.pipelines SET records_read = coalesce(records_read, loaded + rejected) + $2,
 		records_loaded = coalesce(records_loaded, loaded) + $3, records_filtered = records_filtered + $4 WHERE id = $1`, w.id, l.Read, l.Loaded, l.Filtered)
-	return err
 }
 
 // rateWindow is about how far back the rate of a pipeline looks.

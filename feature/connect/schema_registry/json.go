@@ -3,7 +3,6 @@ package registry
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"math/big"
@@ -13,6 +12,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	pgjsonschema "datapunk/feature/app/pg_jsonschema"
+	"datapunk/internal/textutil"
 )
 
 type node = jsonschema.Schema
@@ -156,8 +156,7 @@ func listed(n *node) map[string]bool {
 	}
 	set := map[string]bool{}
 	for _, value := range values.Values {
-		text, _ := json.Marshal(value)
-		set[string(text)] = true
+		set[textutil.JSON(value)] = true
 	}
 	return set
 }

@@ -2,6 +2,7 @@ package sink
 
 import (
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
 )
 
@@ -28,11 +29,9 @@ var divergenceFunctions = []ext.BuiltinFunction{
 // setDiverged stores a cause, which must quote no data. An empty one says that the receiver is right.
 func (k *sink) setDiverged(s ext.Session, cause string) error {
 	if cause == "" {
-		_, err := s.System("DELETE FROM datapunk_sink.divergences WHERE sink = $1", k.id)
-		return err
+		return extsql.Exec(s, "DELETE FROM datapunk_sink.divergences WHERE sink = $1", k.id)
 	}
-	_, err := s.System("INSERT INTO datapunk_sink.divergences VALUES ($1, $2) ON CONFLICT (sink) DO UPDATE SET cause = $2", k.id, cause)
-	return err
+	return extsql.Exec(s, "INSERT INTO datapunk_sink.divergences VALUES ($1, $2) ON CONFLICT (sink) DO UPDATE SET cause = $2", k.id, cause)
 }
 
 func resyncSink(s ext.Session, args ext.Row) (any, error) {

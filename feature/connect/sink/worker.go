@@ -11,6 +11,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/feature/internal/extsql"
 	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
@@ -169,8 +170,7 @@ func (w *worker) start(ctx context.Context, s ext.Session) error {
 }
 
 func (w *worker) advanceSlot(s ext.Session) error {
-	_, err := s.System("SELECT pg_replication_slot_advance($1::name, pg_lsn($2))", w.slot, w.position)
-	return err
+	return extsql.Exec(s, "SELECT pg_replication_slot_advance($1::name, pg_lsn($2))", w.slot, w.position)
 }
 
 // round delivers the snapshot or the next changes, and stores the position.
@@ -259,9 +259,8 @@ func (w *worker) deliver(s ext.Session, rejects *rejections) (reached uint64, er
 // can complete after its node has died, and would otherwise replace a longer file.
 func (w *worker) storeRoundEnd(s ext.Session, end uint64) error {
 	return ext.WithSession(s.Context(), w.host, launcher(s.Database().Name), func(other ext.Session) error {
-		_, err := other.System(`UPDATE datapunk_sink.sinks SET round_end = $3 WHERE id = $1 AND slot = $2
+		return extsql.Exec(other, `UPDATE datapunk_sink.sinks SET round_end = $3 WHERE id = $1 AND slot = $2
 			RETURNING set_config('synchronous_commit', 'on', true)`, w.id, w.slot, int64(end))
-		return err
 	})
 }
 

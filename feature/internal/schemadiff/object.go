@@ -124,10 +124,8 @@ func (o *object) setInline(name, set, reset string) {
 }
 
 func (o *object) attribute(name string) *attribute {
-	for i := range o.attributes {
-		if o.attributes[i].name == name {
-			return &o.attributes[i]
-		}
+	if i := slices.IndexFunc(o.attributes, func(a attribute) bool { return a.name == name }); i >= 0 {
+		return &o.attributes[i]
 	}
 	return nil
 }

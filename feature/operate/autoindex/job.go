@@ -3,6 +3,7 @@ package autoindex
 import (
 	"context"
 	"fmt"
+	"maps"
 	"time"
 
 	"datapunk/catalog"
@@ -102,11 +103,7 @@ func (r *round) do(fn func(ext.Session, catalog.Snapshot) error) error {
 func (r *round) load() error {
 	return r.do(func(s ext.Session, c catalog.Snapshot) error {
 		r.name, r.db, r.entries = s.Database(), r.database(s.Database().OID), map[entryKey]*entry{}
-		for oid := range r.db.watched {
-			if c.Relation(oid) == nil {
-				delete(r.db.watched, oid)
-			}
-		}
+		maps.DeleteFunc(r.db.watched, func(oid types.OID, _ *watch) bool { return c.Relation(oid) == nil })
 		if _, err := s.System(`DELETE FROM datapunk_auto_index.indexes WHERE relid NOT IN (SELECT oid FROM pg_class)`); err != nil {
 			return err
 		}

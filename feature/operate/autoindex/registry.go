@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/feature/internal/extsql"
 	"datapunk/types"
 	"datapunk/types/safesql"
 )
@@ -71,10 +72,9 @@ func countRemoteScans(s ext.Session, list []*entry) {
 }
 
 func (e *entry) save(s ext.Session) error {
-	_, err := s.System(`INSERT INTO datapunk_auto_index.indexes VALUES ($1, $2, $3, $4, $5, $6, $7, $8, to_timestamp($9))
+	return extsql.Exec(s, `INSERT INTO datapunk_auto_index.indexes VALUES ($1, $2, $3, $4, $5, $6, $7, $8, to_timestamp($9))
 		ON CONFLICT (relid, definition) DO UPDATE SET (name, indexrelid, ddl, state, estimated_bytes, failures, retry_at) = ($3, $4, $5, $6, $7, $8, excluded.retry_at)`,
 		e.table, e.definition, e.name, e.oid, e.ddl, e.state, e.estimated, e.failures, e.retryAt.Unix())
-	return err
 }
 
 // enter saves the entry in a new state, and logs why.
@@ -86,9 +86,8 @@ func (e *entry) enter(s ext.Session, state, action, reason string) error {
 	if err := actionLog.Keep(s, maxLogRows-1); err != nil {
 		return err
 	}
-	_, err := s.System(`INSERT INTO datapunk_auto_index.log (action, relation, index, ddl, reason)
+	return extsql.Exec(s, `INSERT INTO datapunk_auto_index.log (action, relation, index, ddl, reason)
 			VALUES ($1, $2::oid::regclass::text, $3, $4, $5)`, action, e.table, e.name, e.ddl, reason)
-	return err
 }
 
 // fail counts a failure and delays the next attempt.

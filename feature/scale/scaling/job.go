@@ -10,6 +10,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/engine"
+	"datapunk/feature/internal/extsql"
 	"datapunk/feature/internal/httpsend"
 )
 
@@ -76,8 +77,7 @@ func check(ctx context.Context, h ext.Host, database string, window time.Duratio
 
 func (p *policy) saveNotified(ctx context.Context, h ext.Host, database string, nodes int64) error {
 	return transact(ctx, h, database, func(s ext.Session) error {
-		_, err := s.System("UPDATE datapunk_scaling.policy SET notified_nodes = nullif($2, 0) WHERE id = $1", p.id, nodes)
-		return err
+		return extsql.Exec(s, "UPDATE datapunk_scaling.policy SET notified_nodes = nullif($2, 0) WHERE id = $1", p.id, nodes)
 	})
 }
 
@@ -86,10 +86,9 @@ func record(s ext.Session, now time.Time, read, leader float64) error {
 	if err := loadHistory.Expire(s, retention); err != nil {
 		return err
 	}
-	_, err := s.System(`INSERT INTO datapunk_scaling.history AS h VALUES ($1, $2, $3) ON CONFLICT (at) DO UPDATE SET samples = h.samples + 1,
+	return extsql.Exec(s, `INSERT INTO datapunk_scaling.history AS h VALUES ($1, $2, $3) ON CONFLICT (at) DO UPDATE SET samples = h.samples + 1,
 			read_load = (h.read_load * h.samples + $2) / (h.samples + 1), leader_load = (h.leader_load * h.samples + $3) / (h.samples + 1)`,
 		now.Truncate(period), read, leader)
-	return err
 }
 
 // update records the loads and stores a new decision.

@@ -50,8 +50,7 @@ func block(members ...string) string {
 }
 
 func blockOf[T any](list []T, member func(T) string) string {
-	members := sliceutil.Map(list, member)
-	return block(members...)
+	return block(sliceutil.Map(list, member)...)
 }
 
 func stringList(list []string) string {

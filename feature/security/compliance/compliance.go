@@ -127,11 +127,3 @@ func scanOf(c catalog.Snapshot, r *desc.Relation) string {
 	}
 	return "ONLY " + ext.QualifiedName(c, r)
 }
-
-func each[T, U any](list []T, f func(T) U) []U {
-	out := make([]U, len(list))
-	for i, x := range list {
-		out[i] = f(x)
-	}
-	return out
-}

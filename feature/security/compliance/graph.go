@@ -16,6 +16,7 @@ import (
 	"datapunk/feature/internal/extsql"
 	"datapunk/feature/schema/branch"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 	"datapunk/types/safesql"
 )
@@ -71,7 +72,7 @@ func (l *link) column(alias string, i int) string {
 }
 
 func columnNames(r *desc.Relation, numbers []int16) []string {
-	return each(numbers, func(n int16) string { return r.Columns[n-1].Name })
+	return sliceutil.Map(numbers, func(n int16) string { return r.Columns[n-1].Name })
 }
 
 // newGraph finds the tables, and locks them in a mode.
@@ -216,7 +217,7 @@ func (g *graph) within(alias string, r *desc.Relation) string {
 }
 
 func storedIn(alias string, tables []*desc.Relation) string {
-	oids := each(tables, func(p *desc.Relation) string { return fmt.Sprint(uint32(p.OID)) })
+	oids := sliceutil.Map(tables, func(p *desc.Relation) string { return fmt.Sprint(uint32(p.OID)) })
 	return alias + ".tableoid OPERATOR(pg_catalog.=) ANY ('{" + strings.Join(oids, ",") + "}'::pg_catalog.oid[])"
 }
 

@@ -8,6 +8,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -33,8 +34,7 @@ func lockHolds(s ext.Session) error {
 	if err := s.Install(extension); err != nil {
 		return err
 	}
-	_, err := s.System("UPDATE datapunk_compliance.hold_version SET version = version + 1")
-	return err
+	return extsql.Exec(s, "UPDATE datapunk_compliance.hold_version SET version = version + 1")
 }
 
 func placeHold(s ext.Session, args ext.Row) (any, error) {
@@ -113,7 +113,7 @@ func holdSubject(s ext.Session, hold int64, regclass, key string) error {
 // digests reads the values from the rows themselves, since equal keys can be spelled differently.
 func (g *graph) digests(l *link) (digests [][]byte, err error) {
 	args, columns, seen := g.arguments(), textutil.JSON(l.columns), map[string]bool{}
-	sql := "SELECT " + strings.Join(each(l.columns, ext.QuoteName), ", ") + " FROM " + l.child.scan + " t WHERE " +
+	sql := "SELECT " + strings.Join(sliceutil.Map(l.columns, ext.QuoteName), ", ") + " FROM " + l.child.scan + " t WHERE " +
 		g.matches(l, "t", args.add(l.values)) + " AND " + l.filter
 	_, err = g.s.Run(ext.Query{SQL: sql, Args: *args, Batches: func(b *vector.Batch) error {
 		for i := range b.Rows() {

@@ -11,6 +11,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/feature/internal/extsql"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -172,7 +173,7 @@ func (g *graph) referencesOf(s ext.Session, t *table, r namedRow) []reference {
 		if values == nil || slices.ContainsFunc(values, func(v *vector.Vector) bool { return v.Null(r.i) }) {
 			continue
 		}
-		ref := reference{l, each(values, func(v *vector.Vector) any { return string(format.AppendText(nil, style, v, v.Index(r.i))) })}
+		ref := reference{l, sliceutil.Map(values, func(v *vector.Vector) any { return string(format.AppendText(nil, style, v, v.Index(r.i))) })}
 		if l.parent == g.tables[0] {
 			direct = append(direct, ref)
 		} else {
@@ -229,7 +230,7 @@ func (g *graph) readParent(s ext.Session, ref reference, columns []string, visit
 	if err := checkUnmasked(g.catalog, ref.target.Owner); err != nil {
 		return err
 	}
-	sql := "SELECT " + strings.Join(each(columns, ext.QuoteName), ", ") + " FROM " + scanOf(g.catalog, ref.target) + " WHERE " + strings.Join(terms, " AND ")
+	sql := "SELECT " + strings.Join(sliceutil.Map(columns, ext.QuoteName), ", ") + " FROM " + scanOf(g.catalog, ref.target) + " WHERE " + strings.Join(terms, " AND ")
 	return engine.SessionOf(s).AsTableOwner(ref.target.Owner, func() error {
 		_, err := s.Run(ext.Query{SQL: sql, Args: ref.key, Batches: func(b *vector.Batch) (err error) {
 			for i := 0; i < b.Rows() && err == nil; i++ {

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/ext"
 	"datapunk/feature/schema/branch"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/safesql"
@@ -204,7 +205,7 @@ func deleteStrayRecords(s ext.Session, c catalog.Snapshot, users *desc.Relation,
 			return err
 		}
 		_, err = s.Run(ext.Query{SQL: "SELECT pg_catalog.json_array_elements_text($1::pg_catalog.json) EXCEPT SELECT email_change FROM " + scanOf(c, users),
-			Args: []any{textutil.JSON(each(rows, func(r ext.Row) string { return r.Text(0) }))},
+			Args: []any{textutil.JSON(append([]string{}, sliceutil.Map(rows, func(r ext.Row) string { return r.Text(0) })...))},
 			Each: func(r ext.Row) error { addresses = append(addresses, r.Text(0)); return nil }})
 		if err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/types/datetime"
 	"datapunk/types/format"
@@ -16,11 +17,11 @@ import (
 func (g *graph) canonicalKey(given string) (string, error) {
 	columns, args := g.seed.columns, g.arguments()
 	style := &format.Context{Datetime: &datetime.Style{}, ExtraFloatDigits: 1, Names: g.s.Env().Format.Names}
-	sql := "SELECT " + strings.Join(each(columns, ext.QuoteName), ", ") + " FROM " + g.tables[0].scan + " t WHERE " + g.matches(g.seed, "t", "$1")
+	sql := "SELECT " + strings.Join(sliceutil.Map(columns, ext.QuoteName), ", ") + " FROM " + g.tables[0].scan + " t WHERE " + g.matches(g.seed, "t", "$1")
 	var values []string
 	_, err := g.s.Run(ext.Query{SQL: sql, Args: *args, Batches: func(b *vector.Batch) error {
 		if b.Rows() > 0 {
-			values = each(b.Cols[:len(columns)], func(v *vector.Vector) string { return string(format.AppendText(nil, style, v, v.Index(b.Row(0)))) })
+			values = sliceutil.Map(b.Cols[:len(columns)], func(v *vector.Vector) string { return string(format.AppendText(nil, style, v, v.Index(b.Row(0)))) })
 		}
 		return nil
 	}})

@@ -14,6 +14,7 @@ import (
 	"datapunk/feature/internal/extsql"
 	"datapunk/feature/schema/branch"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/types"
 )
@@ -98,7 +99,7 @@ func (g *graph) storeReceipt(key, shared string, deleted, unlinked map[string]in
 	}
 	var remains []residue
 	if !inRestore(g.s) {
-		remains = each(probes, func(p probe) residue { return p.run(g.s, "{"+strings.Join(oids, ",")+"}") })
+		remains = sliceutil.Map(probes, func(p probe) residue { return p.run(g.s, "{"+strings.Join(oids, ",")+"}") })
 	}
 	branches, err := g.branchResidue()
 	if err = cmp.Or(context.Cause(g.s.Context()), err); err != nil {

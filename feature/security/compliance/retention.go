@@ -14,6 +14,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/internal/extsql"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -145,7 +146,7 @@ func expire(s ext.Session, regclass string, batch bool) (deleted int64, err erro
 	column := ext.QuoteName(policy.Text(0))
 	expired := " FROM " + scanOf(c, r) + " WHERE " + column + " OPERATOR(pg_catalog.<) $1"
 	if columns != nil {
-		args := append([]string{ext.QuoteLiteral(textutil.JSON(columns)) + "::pg_catalog.text"}, each(columns, ext.QuoteName)...)
+		args := append([]string{ext.QuoteLiteral(textutil.JSON(columns)) + "::pg_catalog.text"}, sliceutil.Map(columns, ext.QuoteName)...)
 		expired += fmt.Sprintf(" AND NOT datapunk_compliance.is_held(%d, %s)", r.OID, strings.Join(args, ", "))
 	}
 	if batch {

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/textutil"
 	"datapunk/types"
 )
@@ -149,8 +150,8 @@ func (x *search) follow(l *link) error {
 	if err := x.separate(l, condition, args); err != nil || t.children == nil {
 		return err
 	}
-	keys := each(t.children, func(c *link) string {
-		texts := each(c.keys, func(name string) string { return "t." + ext.QuoteName(name) + "::pg_catalog.text" })
+	keys := sliceutil.Map(t.children, func(c *link) string {
+		texts := sliceutil.Map(c.keys, func(name string) string { return "t." + ext.QuoteName(name) + "::pg_catalog.text" })
 		return "CASE WHEN " + x.within("t", c.target) + " THEN pg_catalog.to_json(ARRAY[" + strings.Join(texts, ` COLLATE "C", `) + "]) END"
 	})
 	sql := "SELECT " + strings.Join(keys, ", ") + " FROM " + t.scan + " t WHERE " + condition + " AND " + l.filter

@@ -13,6 +13,7 @@ import (
 	"datapunk/feature/internal/extsql"
 	"datapunk/feature/schema/branch"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -55,7 +56,7 @@ func (g *graph) export(key, shared string) (any, error) {
 	tables := map[string]json.RawMessage{}
 	for _, t := range g.tables {
 		args := g.arguments()
-		parts := each(g.owned(t, args), func(condition string) string { return "SELECT t.* FROM " + t.scan + " t WHERE " + condition })
+		parts := sliceutil.Map(g.owned(t, args), func(condition string) string { return "SELECT t.* FROM " + t.scan + " t WHERE " + condition })
 		if len(parts) == 0 {
 			continue
 		}

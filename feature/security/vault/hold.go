@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 )
 
@@ -55,8 +56,7 @@ func checkUnheld(s ext.Session, key string, table types.OID, columns string) err
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	list, _ := json.Marshal(names) // strings cannot fail
-	held := ext.QuoteLiteral(string(list)) + "::pg_catalog.text"
+	held := ext.QuoteLiteral(textutil.JSON(names)) + "::pg_catalog.text"
 	for _, name := range names {
 		held += ", " + ext.QuoteName(name)
 	}

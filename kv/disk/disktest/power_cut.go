@@ -184,19 +184,3 @@ func (v *Volatile) cut(lucky *rand.Rand) Image {
 	add(".", v.root)
 	return image
 }
-
-// Write creates the tree in an empty directory.
-func (image Image) Write(dir string) error {
-	for _, name := range slices.Sorted(maps.Keys(image)) {
-		var err error
-		if path := filepath.Join(dir, name); name[len(name)-1] == '/' {
-			err = os.MkdirAll(path, 0o700)
-		} else {
-			err = os.WriteFile(path, image[name], 0o600)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"datapunk/feature/app/pg_graphql/schema"
+	"datapunk/internal/sliceutil"
 	"datapunk/types/safesql"
 )
 
@@ -43,7 +44,7 @@ func (x *execution) connection(s *selection, source, row string) output {
 		size: s.pageSize(), backward: s.args["last"] != nil || s.args["before"] != nil}
 	p.offset, _ = s.args["offset"].(int64)
 	if p.scan = p.order; p.backward {
-		p.scan = mapped(p.order, sortKey.reversed)
+		p.scan = sliceutil.Map(p.order, sortKey.reversed)
 	}
 	if cursor := cmp.Or(s.args["before"], s.args["after"]); cursor != nil && x.err == nil {
 		p.beyond = x.beyond(p, cursor)
@@ -143,7 +144,7 @@ func (x *execution) compareKey(k sortKey, row string, value any) (after, same st
 }
 
 func (p *page) orderBy(keys []sortKey) string {
-	return " ORDER BY " + strings.Join(mapped(keys, func(k sortKey) string {
+	return " ORDER BY " + strings.Join(sliceutil.Map(keys, func(k sortKey) string {
 		sql := k.Of(p.row)
 		if k.descending {
 			sql += " DESC"
@@ -162,7 +163,7 @@ func (p *page) rows() string {
 }
 
 func (p *page) cursor() output {
-	return token(mapped(p.order, func(k sortKey) string { return k.Of(p.row) }))
+	return token(sliceutil.Map(p.order, func(k sortKey) string { return k.Of(p.row) }))
 }
 
 func (x *execution) edges(s *selection, p *page) output {
@@ -182,7 +183,7 @@ func (x *execution) pageInfo(name string, p *page) output {
 	case name == "startCursor":
 		return p.cursor().from(p.rows() + p.orderBy(p.order) + " LIMIT 1")
 	case name == "endCursor":
-		return p.cursor().from(p.rows() + p.orderBy(mapped(p.order, sortKey.reversed)) + " LIMIT 1")
+		return p.cursor().from(p.rows() + p.orderBy(sliceutil.Map(p.order, sortKey.reversed)) + " LIMIT 1")
 	case (name == "hasPreviousPage") == p.backward: // in the direction of the scan
 		return output{sql: fmt.Sprintf("EXISTS (SELECT FROM %s AND %s OFFSET %d)", p.source, p.beyond, p.offset+p.size)}
 	}

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"datapunk/feature/app/pg_graphql/schema"
+	"datapunk/internal/sliceutil"
 )
 
 // parameter returns the SQL for an input value of a SQL type.
@@ -31,7 +32,7 @@ func (x *execution) inputText(value any) string {
 		x.fail("Unexpected object in input value")
 		return ""
 	case []any:
-		return "{" + strings.Join(mapped(v, x.elementText), ",") + "}"
+		return "{" + strings.Join(sliceutil.Map(v, x.elementText), ",") + "}"
 	}
 	return fmt.Sprint(value)
 }
@@ -72,7 +73,7 @@ func (x *execution) filter(t *schema.Type, row string, value any) string {
 		switch member := members[f.Name]; {
 		case member == nil:
 		case f.Type.IsList():
-			operands := mapped(member.([]any), func(operand any) string { return x.filter(t, row, operand) })
+			operands := sliceutil.Map(member.([]any), func(operand any) string { return x.filter(t, row, operand) })
 			conditions = append(conditions, combine(map[string]string{"and": "AND", "or": "OR"}[f.Name], operands))
 		case f.Type == t:
 			if negated := x.filter(t, row, member); negated != "" {

@@ -12,6 +12,7 @@ import (
 	"github.com/vektah/gqlparser/v2/ast"
 
 	"datapunk/feature/app/pg_graphql/schema"
+	"datapunk/internal/sliceutil"
 )
 
 // Input values are those of decodeJSON. Coercion turns an Int into an int64, and an enum value into its SQL label.
@@ -158,7 +159,7 @@ func (x *execution) coerce(t *schema.Type, value any, depth int) any {
 		if !isList {
 			list = []any{value}
 		}
-		return mapped(list, func(element any) any { return x.coerce(t.Of, element, depth+1) })
+		return sliceutil.Map(list, func(element any) any { return x.coerce(t.Of, element, depth+1) })
 	case schema.Input:
 		if members, ok := value.(map[string]any); ok {
 			return x.coerceMembers("Input for type "+t.Name, t.Fields, members, depth)
@@ -201,12 +202,4 @@ func (x *execution) coerceScalar(t *schema.Type, value any) (any, bool) {
 		x.fail("Invalid input for String type. Maximum character length %d", t.MaxLength)
 	}
 	return value, isText
-}
-
-func mapped[T, U any](list []T, convert func(T) U) []U {
-	out := make([]U, len(list))
-	for i, element := range list {
-		out[i] = convert(element)
-	}
-	return out
 }

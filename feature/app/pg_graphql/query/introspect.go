@@ -6,6 +6,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/app/pg_graphql/schema"
+	"datapunk/internal/sliceutil"
 )
 
 // introspect applies a selection to a part of the schema. Its cost is counted as it goes, since the types refer to each other.
@@ -18,11 +19,11 @@ func (x *execution) introspect(s *selection, value any) any {
 	case []*schema.Type:
 		visible := slices.DeleteFunc(v, func(t *schema.Type) bool { return t.Hidden })
 		x.spend(float64(len(v) - len(visible)))
-		return mapped(visible, func(t *schema.Type) any { return x.introspect(s, t) })
+		return sliceutil.Map(visible, func(t *schema.Type) any { return x.introspect(s, t) })
 	case []*schema.Field:
 		visible := slices.DeleteFunc(slices.Clone(v), func(f *schema.Field) bool { return f.Hidden || f.Type != nil && f.Type.Named().Hidden })
 		x.spend(float64(len(v) - len(visible)))
-		return mapped(visible, func(f *schema.Field) any { return x.introspect(s, f) })
+		return sliceutil.Map(visible, func(f *schema.Field) any { return x.introspect(s, f) })
 	case *schema.Schema:
 		property = x.schemaProperty
 	case *schema.Type:
@@ -35,7 +36,7 @@ func (x *execution) introspect(s *selection, value any) any {
 	default:
 		return value
 	}
-	return object(mapped(s.children, func(child *selection) member {
+	return object(sliceutil.Map(s.children, func(child *selection) member {
 		if t, ok := value.(*schema.Type); ok && child.typename != "" && t.Name != "" { // pg_graphql names the described type
 			return member{child.key, x.introspect(child, t.Name)}
 		}
@@ -59,7 +60,7 @@ func (x *execution) schemaProperty(s *selection) any {
 	case "directives":
 		return x.schema.Directives
 	case "types":
-		return mapped(slices.Sorted(maps.Keys(all)), func(name string) *schema.Type { return all[name] })
+		return sliceutil.Map(slices.Sorted(maps.Keys(all)), func(name string) *schema.Type { return all[name] })
 	}
 	return nil
 }
@@ -83,7 +84,7 @@ func (x *execution) typeProperty(t *schema.Type, name string) any {
 	case name == "interfaces", name == "enumValues":
 		return []any{}
 	case name == "possibleTypes" && t.Kind == schema.Interface:
-		return mapped(x.schema.Tables, func(t *schema.Table) *schema.Type { return t.Node })
+		return sliceutil.Map(x.schema.Tables, func(t *schema.Table) *schema.Type { return t.Node })
 	}
 	return nil
 }

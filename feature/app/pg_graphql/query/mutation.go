@@ -8,6 +8,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/app/pg_graphql/schema"
+	"datapunk/internal/sliceutil"
 )
 
 // atMost returns how many rows a mutation may change.
@@ -50,7 +51,7 @@ func (x *execution) mutation(s *selection) output {
 }
 
 func (x *execution) insertedValues(s *selection) string {
-	objects := mapped(s.args["objects"].([]any), func(o any) map[string]any { return o.(map[string]any) })
+	objects := sliceutil.Map(s.args["objects"].([]any), func(o any) map[string]any { return o.(map[string]any) })
 	if len(objects) == 0 {
 		x.fail("At least one record must be provided to objects")
 	}
@@ -63,15 +64,15 @@ func (x *execution) insertedValues(s *selection) string {
 	if fields == nil || !x.countInputs(len(fields)*len(objects)) {
 		return fmt.Sprintf(" SELECT FROM pg_catalog.generate_series(1, %d)", len(objects))
 	}
-	rows := mapped(objects, func(o map[string]any) string {
-		return strings.Join(mapped(fields, func(f *schema.Field) string {
+	rows := sliceutil.Map(objects, func(o map[string]any) string {
+		return strings.Join(sliceutil.Map(fields, func(f *schema.Field) string {
 			if value, given := o[f.Name]; given {
 				return x.parameter(value, f.Column.Cast)
 			}
 			return "DEFAULT"
 		}), ", ")
 	})
-	names := mapped(fields, func(f *schema.Field) string { return ext.QuoteName(f.Column.Name) })
+	names := sliceutil.Map(fields, func(f *schema.Field) string { return ext.QuoteName(f.Column.Name) })
 	return " (" + strings.Join(names, ", ") + ") VALUES (" + strings.Join(rows, "), (") + ")"
 }
 

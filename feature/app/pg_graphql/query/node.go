@@ -6,6 +6,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/feature/app/pg_graphql/schema"
+	"datapunk/internal/sliceutil"
 )
 
 // alias names a new FROM item.
@@ -28,7 +29,7 @@ func (x *execution) rootField(s *selection) output {
 	}
 	table, row, condition := s.result.Table, x.alias(), "true"
 	if s.Action == schema.ReadByKey {
-		condition = x.keyCondition(table, row, mapped(s.Args, func(a *schema.Field) any { return s.args[a.Name] }))
+		condition = x.keyCondition(table, row, sliceutil.Map(s.Args, func(a *schema.Field) any { return s.args[a.Name] }))
 	} else if s.result.IsNode() {
 		condition = x.nodeCondition(table, row, s.args["nodeId"])
 	}
@@ -80,7 +81,7 @@ func (x *execution) node(s *selection, row string) output {
 			return x.read(f, f.result.Table.SQL(), inner, combine("AND", equalities))
 		}
 		nodeID := []string{ext.QuoteLiteral(table.Schema), ext.QuoteLiteral(table.Name)}
-		return token(append(nodeID, mapped(table.Key, func(c *schema.Column) string { return c.Of(row) })...))
+		return token(append(nodeID, sliceutil.Map(table.Key, func(c *schema.Column) string { return c.Of(row) })...))
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/feature/app/pg_graphql/schema"
+	"datapunk/internal/sliceutil"
 )
 
 // output is a SQL expression, and the function that turns its value, decoded from JSON, into a part of the response.
@@ -28,7 +29,7 @@ func (o output) from(clauses string) output {
 
 // list aggregates it, with an optional ORDER BY clause.
 func (o output) list(order string) output {
-	return output{"coalesce(pg_catalog.jsonb_agg(" + o.sql + order + "), '[]')", func(value any) any { return mapped(value.([]any), o.apply) }}
+	return output{"coalesce(pg_catalog.jsonb_agg(" + o.sql + order + "), '[]')", func(value any) any { return sliceutil.Map(value.([]any), o.apply) }}
 }
 
 func constant(value any) output { return output{shape: func(any) any { return value }} }
@@ -94,7 +95,7 @@ func leaf(sql string, t *schema.Type) output {
 
 func enumName(t *schema.Type, value any) any {
 	if list, ok := value.([]any); ok {
-		return mapped(list, func(element any) any { return enumName(t, element) })
+		return sliceutil.Map(list, func(element any) any { return enumName(t, element) })
 	}
 	for _, f := range t.Fields {
 		if value == f.Label {

@@ -2,13 +2,13 @@ package query
 
 import (
 	"encoding/json"
-	"errors"
 	"strings"
 
 	"datapunk/ext"
 	"datapunk/feature/app/api"
 	"datapunk/feature/app/pg_graphql/schema"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 )
 
 // Limits bound a request.
@@ -180,12 +180,8 @@ func respond(data object, failures []error) ([]byte, error) {
 func Refusal(err error) []byte { return appendJSON(nil, object{errorList(err)}) }
 
 func errorList(list ...error) member {
-	return member{"errors", mapped(list, func(err error) any {
-		message := err.Error()
-		if e, ok := errors.AsType[*pgerr.Error](err); ok {
-			message = e.Message
-		}
-		return object{{"message", strings.ReplaceAll(message, "\x00", "\ufffd")}}
+	return member{"errors", sliceutil.Map(list, func(err error) any {
+		return object{{"message", strings.ReplaceAll(pgerr.Message(err), "\x00", "\ufffd")}}
 	})}
 }
 

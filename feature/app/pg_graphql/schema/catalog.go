@@ -11,6 +11,7 @@ import (
 	"datapunk/ext"
 	"datapunk/feature/app/api"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/textutil"
 	"datapunk/types"
 	"datapunk/types/safesql"
 )
@@ -155,8 +156,7 @@ func Load(s ext.Session, schemas []string) (*Schema, error) {
 			visible = append(visible, r.OID)
 		}
 	}
-	relations, _ := json.Marshal(visible)
-	rows, err := s.System(catalogQuery, key.role, key.path, string(relations))
+	rows, err := s.System(catalogQuery, key.role, key.path, textutil.JSON(visible))
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,6 @@
 package sqlgen
 
 import (
-	"encoding/json"
 	"net/http"
 	"slices"
 	"strings"
@@ -136,8 +135,7 @@ func (b *builder) object(members []output) string {
 	var parts []string
 	separator := "{"
 	for _, m := range members {
-		key, _ := json.Marshal(m.key) // cannot fail for a string
-		parts = append(parts, b.constant(separator+string(key)+":", "text"), toJSON(m.value)+"::text")
+		parts = append(parts, b.constant(separator+textutil.JSON(m.key)+":", "text"), toJSON(m.value)+"::text")
 		separator = ","
 	}
 	return "pg_catalog.array_to_string(ARRAY[" + strings.Join(parts, ", ") + ", '}'], '', 'null')::json"
