@@ -173,6 +173,9 @@ func (f *flow) scan(start token.Pos, body ast.Node, results *types.Tuple) {
 
 // isMap reports whether a call is that of a generic function which applies a function to each element of a list.
 func (f *flow) isMap(call *ast.CallExpr) bool {
+	if name := f.name(call.Fun); name == "datapunk/internal/sliceutil.Map" || name == "datapunk/internal/textutil.Commas" {
+		return true
+	}
 	fn, ok := f.object(call.Fun).(*types.Func)
 	if !ok || fn.Signature().TypeParams() == nil || len(call.Args) != 2 || !f.analyzed[fn.Pkg().Path()] {
 		return false
@@ -191,6 +194,10 @@ func (f *flow) scanCall(call *ast.CallExpr) {
 	switch name := f.name(call.Fun); {
 	case strings.HasPrefix(name, "(*strings.Builder).Write"):
 		f.assign(f.object(call.Fun.(*ast.SelectorExpr).X), value{Expr: call.Args[0]})
+	case name == "datapunk/internal/textutil.Join": // as Join(fn(list), separator)
+		call.Args = []ast.Expr{&ast.CallExpr{Fun: call.Args[2], Args: call.Args[:1]}, call.Args[1]}
+	case name == "datapunk/internal/maputil.Put":
+		f.assign(f.object(call.Args[0]), value{Expr: call.Args[2]})
 	case strings.HasPrefix(name, "fmt.Fprint") || name == "copy":
 		for _, arg := range call.Args[1:] {
 			f.assign(f.object(call.Args[0]), value{Expr: arg})

@@ -28,6 +28,7 @@ var quoters = regexp.MustCompile(`^\(datapunk/types/safesql\.SQL\)\.String$|^dat
 
 // combiners return safe SQL if their arguments are safe.
 var combiners = regexp.MustCompile(`^(append|cmp\.Or|fmt\.Sprintf?|slices\.\w+|maps\.(Values|Clone)|` +
+	`datapunk/internal/(sliceutil\.(Filter|Find|First|AppendUnique|Reversed)|textutil\.(When|Join|Clause))|` +
 	`strings\.(Join|Repeat|To(Upper|Lower)|Trim\w*|Cut\w*|Fields|Split|Replace(All)?))$`)
 
 // accessors read data, so a finding is reported at their call.

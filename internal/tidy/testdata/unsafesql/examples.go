@@ -8,6 +8,8 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
+	"datapunk/internal/textutil"
 	"datapunk/types/safesql"
 )
 
@@ -36,4 +38,11 @@ func examples(s ext.Session, conn ext.Conn, r *desc.Relation, args ext.Row) {
 	run(s, decoded)
 	name := func() string { return r.Name } // unsafe
 	run(s, name())
+
+	run(s, textutil.Commas(r.Options, ext.QuoteName))
+	run(s, textutil.Commas(r.Options, parenthesized))       // unsafe
+	run(s, textutil.Join(r.Options, " ", parenthesized))    // unsafe
+	run(s, textutil.Join(r.Options, r.Name, ext.QuoteName)) // unsafe
+	run(s, sliceutil.Map(r.Options, parenthesized)[0])      // unsafe
+	run(s, textutil.When(true, r.Name))                     // unsafe
 }
