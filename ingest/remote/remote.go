@@ -2,10 +2,10 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
-	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -15,6 +15,7 @@ import (
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/retry"
 	"datapunk/internal/s3"
@@ -29,9 +30,12 @@ type Store struct {
 	S3        func(url string) (*s3.Endpoint, error)
 	Spooler   format.Spooler
 	Interrupt func() error
+	Clock     clock.Clock // nil for the wall clock
 
 	cache cache
 }
+
+func (s *Store) now() time.Time { return cmp.Or[clock.Clock](s.Clock, clock.Wall{}).Now() }
 
 // List implements files.Store. An HTTP URL is never a pattern.
 func (s *Store) List(pattern string) ([]string, error) {
@@ -156,7 +160,9 @@ func (r *resource) errorf(code pgerr.Code, message string, args ...any) *pgerr.E
 
 func (r *resource) attempt(q request) error {
 	out, client, moved := &http.Request{Method: q.method, URL: new(r.url), Header: http.Header{}}, *r.client, new(atomic.Bool)
-	maps.Copy(out.Header, q.header)
+	for name, values := range q.header {
+		out.Header[name] = values
+	}
 	out.Header.Set("Accept-Encoding", "identity")
 	ctx, cancel := context.WithCancelCause(out.Context())
 	var watcher sync.WaitGroup
@@ -243,6 +249,6 @@ func (r *resource) refusal(response *http.Response, failure *s3.Error) error {
 	if !failure.Transient() {
 		return e
 	}
-	wait, _ := RetryAfter(response, time.Now())
+	wait, _ := RetryAfter(response, r.store.now())
 	return transient{e, wait}
 }

@@ -8,7 +8,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"datapunk/ingest/files"
 	"datapunk/internal/budget"
@@ -75,7 +74,7 @@ func (s *Store) listObjects(pattern string) (names []string, versions map[string
 			return nil
 		}
 		name := "s3://" + bucket + "/" + found
-		names, versions[name] = append(names, name), listedVersion(o, time.Now())
+		names, versions[name] = append(names, name), listedVersion(o, s.now())
 		return memory.Add(300 + len(found) + len(o.ETag))
 	})
 	if err == s3.ErrListing {
