@@ -10,8 +10,13 @@ import (
 )
 
 func init() {
-	ext.Register(ext.Extension{Name: "datapunk_files", BuiltinFunctions: []ext.BuiltinFunction{sniffFunction, extractFunction}})
+	ext.Register(ext.Extension{Name: "datapunk_files", BuiltinFunctions: []ext.BuiltinFunction{sniffFunction, extractFunction, spellingsFunction}})
 }
+
+// Stored views refer to a built-in function by its OID, and could neither be read nor dumped without it.
+var spellingsFunction = ext.BuiltinFunction{OID: 15899, Name: "infers_spellings", Grantee: ext.Public, Returns: types.BoolType,
+	Comment: "Reports whether types are inferred from numbers and dates in every spelling, which is so in all databases.",
+	Impl:    ext.Function(func(ext.Session, ext.Row) (any, error) { return true, nil })}
 
 var extractFunction = ext.BuiltinFunction{OID: 15541, Name: "extract_text", Grantee: ext.Public, Pure: true, Returns: types.Text,
 	Impl: function.Row(extractText), Comment: "Returns the text of an HTML page, a PDF document or a text file.",
