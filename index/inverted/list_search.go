@@ -71,6 +71,18 @@ func (x *Lists) readContents(ctx context.Context, r *index.Reading) (c *contents
 	return c, nil
 }
 
+// Pending counts the rows that a view has in pending additions.
+func (x *Lists) Pending(ctx context.Context, view kv.View) (w Work, err error) {
+	c, err := x.readContents(ctx, &index.Reading{Open: view.Scan, Get: view.Get})
+	if err != nil {
+		return w, err
+	}
+	for _, a := range c.added {
+		w.Entries, w.Bytes = w.Entries+1, w.Bytes+pendingHeader+len(a.row)+len(a.terms)
+	}
+	return w, nil
+}
+
 // readPending reads a span up to the first direct entry. If it meets too many removals, it returns the key after them.
 func (x *Lists) readPending(ctx context.Context, scan kv.Scanner, c *contents, epochs *[]uint64) (resume []byte, err error) {
 	for limit := 1; ; limit = min(16*limit, vector.Size) {

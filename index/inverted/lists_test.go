@@ -538,3 +538,27 @@ func TestWriteSkew(t *testing.T) {
 		}
 	}
 }
+
+// A transaction does not find a row that it has deleted, although its snapshot has an addition that was merged from the current epoch.
+func TestDeleteAfterMergeFromCurrentEpoch(t *testing.T) {
+	sizes := defaultLimits
+	sizes.oldEpochs = 0
+	f, c := newFixture(t, rand.New(rand.NewPCG(1, 1)), sizes, 1, 0, 0), wordChange(1, "word")
+	f.commit(func(tx kv.Txn) { must(f.x.Write(f.ctx, tx, c, kv.Wait{})) })
+	s := f.db.NewSession()
+	defer s.Close()
+	tx := s.Begin(kv.TxnOptions{Isolation: kv.RepeatableRead})
+	defer tx.Rollback()
+	pending := func() int {
+		tx.NextCommand()
+		view := must(tx.View(f.ctx))
+		defer view.Close()
+		return must(f.x.Pending(f.ctx, view)).Entries
+	}
+	before := pending()
+	f.merge(Pass{})
+	must(f.x.Write(f.ctx, tx, Change{Row: c.Row, Old: c.Entry}, kv.Wait{}))
+	if after := pending(); before != 1 || after != 0 {
+		t.Errorf("%d pending rows before the deletion, and %d after it", before, after)
+	}
+}

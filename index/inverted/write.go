@@ -50,7 +50,7 @@ func (x *Lists) Write(ctx context.Context, txn kv.Txn, c Change, wait kv.Wait) (
 			return true, txn.Put(key, terms)
 		}
 		earlier, err := txn.Latest(ctx, key)
-		if earlier.Found {
+		if earlier.Found || earlier.Version != 0 { // the transaction's snapshot may have one that has been merged since
 			err = txn.Delete(key, nil)
 		}
 		if err != nil {
