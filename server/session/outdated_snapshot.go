@@ -63,15 +63,20 @@ func (s *Session) outdatedSnapshot(snapshot catalog.Snapshot) uint64 {
 	return 0
 }
 
-// outdatedBorrowedSnapshot is the READ COMMITTED case, for a function that uses its caller's snapshot. Compression can outdate that
-// snapshot, since no lock prevents it.
+// outdatedBorrowedSnapshot is the READ COMMITTED case, for a function that uses its caller's snapshot. That may be older than an
+// index or a rewrite, since the function locks its tables only when it comes to them, and since no lock prevents compression.
 func (s *Session) outdatedBorrowedSnapshot(snapshot catalog.Snapshot) uint64 {
-	if s.calls.Borrows() && s.env.CatalogChanges == nil {
-		if newest := filledIn(snapshot).newestCopy; newest != 0 {
-			if view, err := s.calls.View(); err == nil && uint64(view.Snapshot()) < newest {
-				return uint64(view.Snapshot())
-			}
+	view := s.calls.Borrowed()
+	if view == nil {
+		return 0
+	}
+	if s.env.CatalogChanges != nil { // only the work of others counts
+		if committed, err := s.engine.Catalog.Latest(s.env.Database.OID); err == nil {
+			snapshot = committed
 		}
+	}
+	if at := uint64(view.Snapshot()); at < filledIn(snapshot).newest {
+		return at
 	}
 	return 0
 }

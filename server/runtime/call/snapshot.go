@@ -19,6 +19,14 @@ func (s *Stack) Activate(view kv.View) (previous kv.View) {
 // Borrows reports whether the next query must use View.
 func (s *Stack) Borrows() bool { return s.snapshot.borrows }
 
+// Borrowed returns the view that the next query must use, or nil if that will get a new one.
+func (s *Stack) Borrowed() kv.View {
+	if !s.snapshot.borrows {
+		return nil
+	}
+	return s.snapshot.shared
+}
+
 // View returns the snapshot that all queries of a non-volatile routine share.
 func (s *Stack) View() (kv.View, error) {
 	if s.snapshot.shared == nil {
