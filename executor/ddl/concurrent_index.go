@@ -53,8 +53,9 @@ func (x *Executor) MarkIndexReady(index types.OID) error {
 
 // FinishIndex is the last step of CREATE INDEX CONCURRENTLY. It adds the entries of the existing rows, waits for older
 // snapshots to end, and marks the index valid. The entries are committed in small transactions of the second session
-// beside. The work resumes at the checkpoint from, and reports each new checkpoint to reached.
-func (x *Executor) FinishIndex(index types.OID, beside kv.Session, from backfill.Checkpoint,
+// beside. The work resumes at the checkpoint from, and reports each new checkpoint to reached. With noWait, older
+// snapshots are not waited for, and do without the index, as after a plain CREATE INDEX.
+func (x *Executor) FinishIndex(index types.OID, beside kv.Session, from backfill.Checkpoint, noWait bool,
 	reached func(backfill.Checkpoint) error) error {
 	rel, err := x.authorizer().indexes().relockIndex(index, kv.ShareMode)
 	if err != nil {
@@ -66,10 +67,12 @@ func (x *Executor) FinishIndex(index types.OID, beside kv.Session, from backfill
 	if err != nil {
 		return err
 	}
-	if err := x.Txn.OutwaitSnapshots(x.Context, last, kv.Wait{Timeout: x.LockTimeout}); err != nil {
+	c := rel.Clone()
+	if noWait {
+		c.Since = desc.Pending
+	} else if err := x.Txn.OutwaitSnapshots(x.Context, last, kv.Wait{Timeout: x.LockTimeout}); err != nil {
 		return err
 	}
-	c := rel.Clone()
 	c.Index.Invalid = false
 	return x.Writer.Put(x.Context, c)
 }

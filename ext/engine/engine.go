@@ -122,6 +122,9 @@ type Indexes interface {
 	WithView(env *function.Env, read func(kv.View) error) error
 	// MergePending merges the committed pending entries of a ranked index, and returns their number.
 	MergePending(index *desc.Relation) (int, error)
+	// DropPostingLists rebuilds a GIN index with an entry for each term, beside its writers. It commits the session's transaction, so
+	// it is only for ext.Conn.Do.
+	DropPostingLists(index types.OID) error
 }
 
 // Aggregates serves continuous aggregates.

@@ -10,7 +10,6 @@ import (
 	"datapunk/internal/setting"
 	"datapunk/server/resource/governor"
 	"datapunk/sql/logical"
-	"datapunk/types"
 )
 
 const (
@@ -21,16 +20,16 @@ const (
 )
 
 // buildIndex records and runs the build of an index that the open transaction has created.
-func (m Runner) buildIndex(ctx context.Context, index, replaces types.OID) error {
+func (m Runner) buildIndex(ctx context.Context, b *Build) error {
 	snapshot, err := m.env.Catalog()
 	if err != nil {
 		return err
 	}
-	restore := m.env.ForMaintenance(snapshot.Relation(index).Owner)
-	b := &Build{Database: m.env.Database.OID, Index: index, Replaces: replaces, SearchPath: setting.SearchPath.In(m.env)}
+	restore := m.env.ForMaintenance(snapshot.Relation(b.Index).Owner)
+	b.Database, b.SearchPath = m.env.Database.OID, setting.SearchPath.In(m.env)
 	restore()
-	m.node.building.Store(index, true)
-	defer m.node.building.Delete(index)
+	m.node.building.Store(b.Index, true)
+	defer m.node.building.Delete(b.Index)
 	if err := putRecord(ctx, m.env.Txn, b); err != nil {
 		return err
 	}
@@ -80,7 +79,7 @@ func (m Runner) fillIndex(x *ddl.Executor, b *Build) error {
 		x.Indexing = reindexConcurrently
 	}
 	saved := m.node.Now()
-	err := x.FinishIndex(b.Index, beside, b.Checkpoint, func(reached backfill.Checkpoint) error {
+	err := x.FinishIndex(b.Index, beside, b.Checkpoint, b.NoWait, func(reached backfill.Checkpoint) error {
 		if int64(m.node.Now()-saved) < checkpointInterval.Microseconds() {
 			return nil
 		}

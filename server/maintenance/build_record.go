@@ -19,6 +19,8 @@ type Build struct {
 	Replaces   types.OID `json:"replaces,omitempty"`
 	Exchanged  bool      `json:"exchanged,omitempty"`
 	SearchPath string    `json:"search_path"`
+	// NoWait says that the build does not wait for older snapshots.
+	NoWait bool `json:"no_wait,omitempty"`
 	// Attempts counts the resumptions since the last checkpoint.
 	Attempts int `json:"attempts,omitempty"`
 	backfill.Checkpoint

@@ -16,7 +16,7 @@ func (m Runner) CreateConcurrently(ctx context.Context, w catalog.Writer, u *log
 	if err != nil || index == 0 {
 		return err
 	}
-	return m.buildIndex(ctx, index, 0)
+	return m.buildIndex(ctx, &Build{Index: index})
 }
 
 // DropConcurrently runs DROP INDEX CONCURRENTLY.

@@ -3,9 +3,11 @@ package maintenance
 import (
 	"context"
 	"errors"
+	"time"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/executor/ddl"
 	"datapunk/index/inverted"
 	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
@@ -132,4 +134,34 @@ func (m Runner) CleanPendingList(oid types.OID) (pages int64, err error) {
 	const pageSize = 8192
 	bytes, err := m.mergeLists(m.env.Context(), index, false)
 	return int64(bytes+pageSize-1) / pageSize, err
+}
+
+// cleanupTimeout limits how long a failed DropPostingLists waits for the users of the table, to drop the replacement.
+const cleanupTimeout = time.Second
+
+// DropPostingLists rebuilds a GIN index with an entry for each term, as REINDEX CONCURRENTLY would. But it waits for no snapshot,
+// since the statement that has asked for it holds one in another session. It leaves its last transaction open.
+func (m Runner) DropPostingLists(ctx context.Context, index types.OID) error {
+	var replacement types.OID
+	err := m.InNewTxn(ctx, func(x *ddl.Executor) (err error) {
+		if r := x.Writer.Snapshot().Relation(index); r == nil || !r.Index.PostingLists {
+			return nil
+		} else if replacement, err = authorized(x).StartReindex(index); err != nil {
+			return err
+		}
+		r := x.Writer.Snapshot().Relation(replacement).Clone()
+		r.Index.PostingLists = false
+		return x.Writer.Put(ctx, r)
+	})
+	if err != nil || replacement == 0 {
+		return err
+	}
+	if err = m.buildIndex(ctx, &Build{Index: replacement, Replaces: index, NoWait: true}); err != nil && !m.node.Closing.Load() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+		defer cancel()
+		if m.dropReplacement(ctx, replacement) == nil {
+			_ = m.env.Commit(ctx) // else it stays invalid, as after REINDEX
+		}
+	}
+	return err
 }

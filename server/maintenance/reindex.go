@@ -249,7 +249,7 @@ func (r reindexRun) swapConcurrently(ctx context.Context, index types.OID) error
 	if err != nil || replacement == 0 {
 		return err
 	}
-	return r.buildIndex(ctx, replacement, index)
+	return r.buildIndex(ctx, &Build{Index: replacement, Replaces: index})
 }
 
 // startReindex creates the empty replacement of an index in a new transaction. It returns 0 if there is nothing to rebuild.

@@ -104,7 +104,7 @@ func (m Runner) ReplaceIndex(ctx context.Context, index *desc.Relation, rebuild 
 		if replacement, err = m.startReindex(ctx, index.OID); err != nil || replacement == 0 {
 			return err
 		}
-		return m.buildIndex(ctx, replacement, index.OID)
+		return m.buildIndex(ctx, &Build{Index: replacement, Replaces: index.OID})
 	})
 	if err != nil && replacement != 0 && ctx.Err() == nil {
 		_ = m.Unattended(ctx, func(ctx context.Context) error { return m.dropReplacement(ctx, replacement) }) // else it stays, as after REINDEX

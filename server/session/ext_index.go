@@ -6,6 +6,7 @@ import (
 	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/sql/function"
+	"datapunk/types"
 )
 
 // These methods serve extensions whose functions read their indexes.
@@ -39,6 +40,10 @@ func (x extSession) WithView(env *function.Env, read func(kv.View) error) error 
 // MergePending merges the committed pending entries of a ranked index, and returns their number.
 func (x extSession) MergePending(index *desc.Relation) (int, error) {
 	return x.s.Maintenance().LockAndMerge(x.Context(), index)
+}
+
+func (x extSession) DropPostingLists(index types.OID) error {
+	return x.s.Maintenance().DropPostingLists(x.Context(), index)
 }
 
 // postingWriter returns the session's writer of GIN indexes.

@@ -3,6 +3,7 @@ package citus_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -167,16 +168,44 @@ func TestOnlineDistributionIsDDL(t *testing.T) {
 	n.Want("SELECT DISTINCT * FROM seen", "alice|ALTER TABLE|public.a")
 }
 
-// Posting lists cannot follow their rows, and a large index is not rebuilt under a lock.
-func TestOnlineDistributionOfPostingLists(t *testing.T) {
+// Posting lists cannot follow their rows, so the index is rebuilt first. That waits for no snapshot, least of all the caller's.
+func TestOnlineMovesOfPostingLists(t *testing.T) {
 	testsize.Slow(t)
-	n := start(t)
-	n.Run(`CREATE TABLE docs (k int PRIMARY KEY, tags int[], body text); CREATE INDEX by_tags ON docs USING gin (tags);
-		INSERT INTO docs SELECT k, ARRAY[k % 10], (SELECT string_agg(md5(k || ' ' || g), '') FROM generate_series(1, 1000) g) FROM generate_series(1, 700) k`)
-	n.Run("CHECKPOINT")
-	n.Fails(concurrently("docs"), "fastupdate = off")
-	n.Run("ALTER INDEX by_tags SET (fastupdate = off); UPDATE docs SET body = NULL")
-	n.Run("REINDEX INDEX CONCURRENTLY by_tags")
-	n.Run(concurrently("docs"))
-	n.Want("SET enable_seqscan = off; SELECT count(*) FROM docs WHERE tags @> '{3}'", "70")
+	for name, call := range map[string]string{"distribute": concurrently("docs"), "move_database": "SELECT datapunk.move_database('postgres', 2)"} {
+		t.Run(name, func(t *testing.T) {
+			n := start(t)
+			n.Run(`CREATE TABLE docs (k int PRIMARY KEY, tags int[], body text); CREATE INDEX by_tags ON docs USING gin (tags); COMMENT ON INDEX by_tags IS 'kept';
+				INSERT INTO docs SELECT k, ARRAY[k % 10], (SELECT string_agg(md5(k || ' ' || g), '') FROM generate_series(1, 1000) g) FROM generate_series(1, 700) k`)
+			n.Run("CHECKPOINT")
+			const threes = "SELECT count(*) FROM docs WHERE tags @> '{3}'"
+			reader, writer := n.As("postgres"), n.As("postgres")
+			reader.Run("SET enable_seqscan = off; BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
+
+			// The rebuild waits for this transaction, and other writers go on meanwhile.
+			writer.Run("BEGIN; UPDATE docs SET tags = '{3}' WHERE k = 1")
+			var caller sync.WaitGroup
+			defer caller.Wait()
+			caller.Go(func() {
+				if _, err := n.Try(call); err != nil {
+					t.Error(err)
+				}
+			})
+			other := n.As("postgres")
+			other.Await("SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass('by_tags_ccnew')", "f")
+			other.Run("INSERT INTO docs VALUES (0, '{3, 4}'); DELETE FROM docs WHERE k IN (3, 13, 23)")
+			writer.Run("COMMIT")
+			caller.Wait()
+
+			if got, err := reader.Try(threes); got != "70" && (err == nil || !strings.Contains(nodetest.Describe(err), "40001")) {
+				t.Errorf("an older snapshot has %q rows: %v", got, err)
+			}
+			reader.Run("ROLLBACK")
+			n.Run("SET enable_seqscan = off")
+			n.Explains(threes, "by_tags")
+			n.Want(threes, "69")
+			n.Want("SELECT min(group_id) > 0 FROM datapunk.shards WHERE table_name = 'docs'::regclass", "t")
+			n.Want("SELECT relname, reloptions, obj_description(oid) FROM pg_class WHERE relname LIKE 'by_tags%'", "by_tags|NULL|kept")
+			n.Run("CALL datapunk.check()")
+		})
+	}
 }

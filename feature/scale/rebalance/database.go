@@ -11,13 +11,11 @@ import (
 	"datapunk/executor/distribution"
 	"datapunk/ext"
 	"datapunk/ext/engine"
-	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/shard/placement"
 	"datapunk/types"
-	"datapunk/types/safesql"
 )
 
 // A placed database has a colocation with one shard. Its tables join and leave that while it is in the meta group, one at a time
@@ -118,25 +116,17 @@ func (m *databaseMove) adoptTables() error {
 	return nil
 }
 
-// maxReindexedBytes is the size of a table whose index is rebuilt in about a second.
-const maxReindexedBytes = 8 << 20
-
-// dropPostingLists rebuilds a small table's GIN indexes with an entry for each term of a row, the layout of tables in other groups.
-// It cannot do that concurrently, which would wait for the caller's snapshot.
+// dropPostingLists rebuilds a table's GIN indexes with an entry for each term of a row, the layout of tables in other groups.
 func (m *databaseMove) dropPostingLists(c catalog.Snapshot, r *desc.Relation) error {
-	for _, oid := range r.Indexes {
-		index, rows := c.Relation(oid), kv.StorageID(r.Storage)
-		if !index.Index.PostingLists {
+	if distribution.Obstacle(r) != "" || r.Compressed() { // it stays where it is
+		return nil
+	}
+	for _, index := range r.Indexes {
+		if !c.Relation(index).Index.PostingLists {
 			continue
-		} else if m.db.ApproximateSize(rows.Span())+m.db.ApproximateSize(rows.Overflow().Span()) > maxReindexedBytes {
-			return pgerr.Unsupported("moving the posting lists of GIN index \"%s\" online", index.Name).
-				WithHint("Run ALTER INDEX %s SET (fastupdate = off) and REINDEX INDEX CONCURRENTLY, then repeat the call.", ext.QualifiedName(c, index))
 		}
-		sql := safesql.Format("SET LOCAL lock_timeout = %s; SET LOCAL datapunk.disabled_optimizations = %s; REINDEX INDEX %s",
-			safesql.Int(tableLockTimeout), safesql.Literal(optimization.PostingLists.String()), ext.RelationName(c, index))
 		err := m.whileBusy(func() error {
-			_, err := m.conn.Exec(m.ctx, sql.String())
-			return err
+			return m.conn.Do(m.ctx, func(s ext.Session) error { return engine.SessionOf(s).DropPostingLists(index) })
 		})
 		if err != nil {
 			return err
