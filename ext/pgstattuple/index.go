@@ -46,9 +46,18 @@ func btreeColumns(f indexFigures) []*vector.Vector {
 		number(0), number(0), vector.Value(types.Float8, density), null(types.Float8)}
 }
 
-// ginColumns leaves the size of the pending list unknown: it has no pages, and is merged in the background.
-func ginColumns(indexFigures) []*vector.Vector {
-	return []*vector.Vector{null(types.Int4), null(types.Int4), null(types.Int8)}
+// ginStatistics reports the pending list in the pages that it would fill.
+func ginStatistics(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
+	s, oid, err := open(c, args[0], i, "statistics for")
+	if s == nil {
+		return err
+	} else if _, err := s.IndexedTable(oid, "GIN"); err != nil {
+		return err
+	}
+	rows, bytes, err := s.PendingRows(oid)
+	pages := vector.Value(types.Int4, int32((bytes+pageSize-1)/pageSize))
+	out.SetBytes(i, record.Append(nil, []*vector.Vector{null(types.Int4), pages, number(rows)}, 0))
+	return err
 }
 
 func hashColumns(f indexFigures) []*vector.Vector {

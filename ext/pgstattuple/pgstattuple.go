@@ -29,7 +29,7 @@ func init() {
 		"pgstattuple_v1_5": tuples, "pgstattuplebyid_v1_5": tuples, "pgstattuple_approx_v1_5": function.Row(tupleStatistics(true)),
 		"pg_relpages_v1_5": pages, "pg_relpagesbyid_v1_5": pages,
 		"pgstatindex_v1_5": btree, "pgstatindexbyid_v1_5": btree,
-		"pgstatginindex_v1_5": indexStatistics("GIN", ginColumns), "pgstathashindex": indexStatistics("hash", hashColumns),
+		"pgstatginindex_v1_5": function.Row(ginStatistics), "pgstathashindex": indexStatistics("hash", hashColumns),
 	}})
 }
 
@@ -37,6 +37,7 @@ func init() {
 type storage interface {
 	CountTuples(relation types.OID) (count, bytes int64, err error)
 	IndexedTable(index types.OID, method string) (types.OID, error)
+	PendingRows(index types.OID) (rows, bytes int64, err error)
 	RequireStorage(relation types.OID, purpose string) error
 }
 

@@ -136,6 +136,25 @@ func (m Runner) CleanPendingList(oid types.OID) (pages int64, err error) {
 	return int64(bytes+pageSize-1) / pageSize, err
 }
 
+// PendingRows returns the number of rows in the pending list of a GIN index, and their bytes.
+func (m Runner) PendingRows(oid types.OID) (rows, bytes int64, err error) {
+	index, _, done, err := m.open(oid, kv.AccessShare)
+	if err != nil {
+		return 0, 0, err
+	}
+	defer done()
+	if !index.Index.PostingLists {
+		return 0, 0, nil
+	}
+	view, err := m.env.Txn.View(m.env.Context())
+	if err != nil {
+		return 0, 0, err
+	}
+	defer view.Close()
+	pending, err := inverted.OpenLists(kv.StorageID(index.Storage)).Pending(m.env.Context(), view)
+	return int64(pending.Entries), int64(pending.Bytes), err
+}
+
 // cleanupTimeout limits how long a failed DropPostingLists waits for the users of the table, to drop the replacement.
 const cleanupTimeout = time.Second
 

@@ -91,7 +91,13 @@ func TestIndexStatistics(t *testing.T) {
 	e := servertest.Dial(t, servertest.Start(t))
 	e.Do(`CREATE EXTENSION pgstattuple; CREATE TABLE t AS SELECT generate_series(1, 50) a;
 		CREATE INDEX b ON t (a); CREATE INDEX h ON t USING hash (a); CREATE INDEX g ON t USING gin ((ARRAY[a]))`)
-	e.Await("SELECT avg_leaf_density, live_items, pending_tuples IS NULL FROM pgstatindex('b'), pgstathashindex('h'), pgstatginindex('g')", "100|50|t")
+	e.Await("SELECT avg_leaf_density, live_items, pending_tuples FROM pgstatindex('b'), pgstathashindex('h'), pgstatginindex('g')", "100|50|0")
+	const pending = "SELECT pending_pages, pending_tuples FROM pgstatginindex('g')"
+	e.Do("BEGIN", "INSERT INTO t VALUES (51), (52), (53)")
+	e.Await(pending, "1|3")
+	e.Do("COMMIT", "SELECT gin_clean_pending_list('g')")
+	e.Await(pending, "0|0")
+	e.Refuses("SELECT pgstatginindex('b')", "not a GIN index")
 	e.Refuses("SELECT pgstatindex('h')", "not a btree index")
 }
 
