@@ -46,6 +46,9 @@ type mark struct {
 
 const spillBuffer = 256 << 10
 
+// usedLists passes the memory of one sort to the next, which saves the page faults of new memory.
+var usedLists = sync.Pool{New: func() any { return new(rowList) }}
+
 // start starts the goroutine that sorts the lists passed to hand.
 func (s *externalSort) start() {
 	s.lists, s.free = make(chan *rowList, 2), make(chan *rowList, 4)
@@ -73,9 +76,11 @@ func (s *externalSort) sort(l *rowList) {
 
 // newList appends an empty list to s.sorted, reusing a spare one if possible, and returns it.
 func (s *externalSort) newList() *rowList {
-	l := &rowList{}
+	var l *rowList
 	if n := len(s.spare); n > 0 {
 		l, s.spare = s.spare[n-1], s.spare[:n-1]
+	} else {
+		l = usedLists.Get().(*rowList)
 	}
 	s.sorted = append(s.sorted, l)
 	return l
@@ -83,12 +88,15 @@ func (s *externalSort) newList() *rowList {
 
 // hand passes a full list of rows to the sorting goroutine, and returns an empty list for the caller to fill next.
 func (s *externalSort) hand(l *rowList) *rowList {
+	bytes, rows := len(l.data), l.len()
 	s.lists <- l
 	select {
 	case l = <-s.free:
 		return l
 	default:
-		return &rowList{}
+		l = usedLists.Get().(*rowList)
+		l.data, l.rows = slices.Grow(l.data, min(bytes+bytes/16, threshold.LoadListBytes)), slices.Grow(l.rows, rows+rows/16)
+		return l
 	}
 }
 
@@ -101,13 +109,21 @@ func (s *externalSort) finish() {
 	}
 }
 
-// discard stops the sorting goroutine and removes the temporary files.
+// discard stops the sorting goroutine, removes the temporary files, and gives up the lists.
 func (s *externalSort) discard() {
 	s.finish()
 	for _, f := range s.files {
 		s.store.RemoveSpill(f.path)
 	}
-	s.files = nil
+	for len(s.free) > 0 {
+		s.spare = append(s.spare, <-s.free)
+	}
+	for _, l := range append(s.sorted, s.spare...) {
+		if l.reset(); cap(l.data) <= 2*threshold.LoadListBytes {
+			usedLists.Put(l)
+		}
+	}
+	s.files, s.sorted, s.spare = nil, nil, nil
 }
 
 // spill merges the lists in memory to a file.

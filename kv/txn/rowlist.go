@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"datapunk/internal/threshold"
 	"datapunk/kv"
 )
 
@@ -25,6 +26,9 @@ type loadRow struct {
 const loadRowBytes = 24
 
 func (l *rowList) add(key, value []byte, version kv.Timestamp) {
+	if len(l.rows) == cap(l.rows) { // append would grow by a quarter, and take page faults for each copy
+		l.rows, l.data = slices.Grow(l.rows, len(l.rows)), slices.Grow(l.data, max(min(len(l.data), threshold.LoadListBytes-len(l.data)), 0))
+	}
 	l.rows = append(l.rows, loadRow{len(l.data), uint32(len(key)), uint32(len(value)), version})
 	l.data = append(append(l.data, key...), value...)
 }
