@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/internal/abbrev"
 	"datapunk/internal/pgerr"
 )
 
@@ -210,36 +211,33 @@ type Occurrence struct {
 	Placed bool
 }
 
-// Collect builds a document from occurrences, which it sorts. Of duplicates at one position, the highest weight wins. It keeps
-// at most most positions for each lexeme.
+// Collect builds a document from occurrences. Of duplicates at one position, the highest weight wins. It keeps at most most
+// positions for each lexeme.
 func Collect(found []Occurrence, most int) Document {
-	slices.SortStableFunc(found, func(a, b Occurrence) int {
-		if c := strings.Compare(a.Word, b.Word); c != 0 {
-			return c
-		}
-		return cmp.Compare(a.Place.Position(), b.Place.Position())
-	})
-	var d Document
-	var places []byte
-	for i := 0; i < len(found); {
-		word := found[i].Word
-		places = places[:0]
-		last := Place(0)
-		for ; i < len(found) && found[i].Word == word; i++ {
-			p := found[i].Place
-			switch {
-			case !found[i].Placed:
-			case len(places) > 0 && p.Position() == last.Position():
-				if p.Weight() > last.Weight() {
-					last = p
-					binary.BigEndian.PutUint16(places[len(places)-2:], uint16(p))
-				}
-			case len(places) < 2*most:
-				last = p
-				places = binary.BigEndian.AppendUint16(places, uint16(p))
+	if len(found) == 0 {
+		return nil
+	}
+	var few [128]uint64
+	order := abbrev.Order(few[:0], len(found), func(i int) string { return found[i].Word })
+	d := make(Document, 0, min(len(found), len(few)))
+	var stored strings.Builder // the places of all lexemes
+	stored.Grow(2 * len(found))
+	for places := make([]Place, 0, 32); len(order) > 0; places = places[:0] {
+		word, from := found[order[0]].Word, stored.Len()
+		for ; len(order) > 0 && found[order[0]].Word == word; order = order[1:] {
+			if o := &found[order[0]]; o.Placed {
+				places = append(places, o.Place)
 			}
 		}
-		d = append(d, Lexeme{word, Places(places)})
+		if len(places) > 1 {
+			slices.SortFunc(places, func(a, b Place) int { return cmp.Or(a.Position()-b.Position(), b.Weight()-a.Weight()) })
+			places = slices.CompactFunc(places, func(a, b Place) bool { return a.Position() == b.Position() })
+		}
+		for _, p := range places[:min(len(places), most)] {
+			stored.WriteByte(byte(p >> 8))
+			stored.WriteByte(byte(p))
+		}
+		d = append(d, Lexeme{word, Places(stored.String()[from:])})
 	}
 	return d
 }

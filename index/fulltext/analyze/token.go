@@ -174,7 +174,7 @@ func (t *Tokenizer) isLetter(r rune) bool {
 }
 
 // mark tells what belongs to a word that it stands in, and begins none.
-func mark(r rune) bool { return ctype.In(r, unicode.M, unicode.Cf) }
+func mark(r rune) bool { return r >= utf8.RuneSelf && ctype.In(r, unicode.M, unicode.Cf) }
 
 func (t *Tokenizer) rune(at int) (r rune, size int) { return utf8.DecodeRuneInString(t.text[at:]) }
 
@@ -219,7 +219,7 @@ func (t *Tokenizer) blank() int {
 		case n == 0, r == '<':
 			return at
 		case t.mute:
-		case strings.ContainsRune("-+&/", r), t.isLetter(r), ctype.IsDigit(r):
+		case t.isLetter(r), ctype.IsDigit(r), strings.ContainsRune("-+&/", r):
 			return at
 		}
 	}
@@ -260,7 +260,9 @@ func (t *Tokenizer) word() (Kind, int) {
 		at++
 	}
 	c := t.byte(at)
-	if at > t.at && at < len(t.text) {
+	if at > t.at && c == ' ' { // the common case: no token goes on after a space
+		return ASCIIWord, at
+	} else if at > t.at && at < len(t.text) {
 		if kind, end, ok := t.address(); ok {
 			return kind, end
 		}
