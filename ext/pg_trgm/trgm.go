@@ -178,8 +178,11 @@ const (
 // texts writes trigrams as terms, which have no zero bytes.
 func texts(list []trigram) []string {
 	out := make([]string, len(list))
+	var all strings.Builder
+	all.Grow(4 * len(list))
 	for i, n := range list {
-		out[i] = string([]byte{byte(n>>18) + 1, byte(n>>12)&63 + 1, byte(n>>6)&63 + 1, byte(n)&63 + 1})
+		all.Write([]byte{byte(n>>18) + 1, byte(n>>12)&63 + 1, byte(n>>6)&63 + 1, byte(n)&63 + 1})
+		out[i] = all.String()[4*i:]
 	}
 	return out
 }

@@ -69,8 +69,10 @@ type terms struct {
 
 func (x *terms) Entry(e index.Entry, keys, _ []*vector.Vector, i int, rowKey []byte) index.Entry {
 	e = index.Entry{More: e.More[:0], Value: index.AppendRowKey(e.Value[:0], rowKey)}
+	buffer := term.NewBuffer()
+	defer buffer.Release()
 	for k, kind := range x.kinds {
-		list, size := kind.Of(keys[k], i), 0
+		list, size := kind.Of(buffer, keys[k], i), 0
 		for _, t := range list {
 			size += len(x.prefix) + 1 + len(t) + len(rowKey)
 		}

@@ -12,6 +12,7 @@ import (
 	"datapunk/internal/threshold"
 	"datapunk/kv"
 	"datapunk/types/keycodec"
+	"datapunk/types/term"
 	"datapunk/types/vector"
 )
 
@@ -125,8 +126,10 @@ func parsePendingKey(key []byte) (epoch uint64, kind byte, row []byte) {
 func (x *Lists) Entry(e index.Entry, keys, _ []*vector.Vector, i int, rowKey []byte) index.Entry {
 	value := index.AppendRowKey(e.Value[:0], rowKey)
 	header := len(value)
+	buffer := term.NewBuffer()
+	defer buffer.Release()
 	for k, kind := range x.kinds {
-		list, size := kind.Of(keys[k], i), 0
+		list, size := kind.Of(buffer, keys[k], i), 0
 		for _, t := range list {
 			size += 2 + len(t)
 		}

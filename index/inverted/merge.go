@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"time"
 
 	"datapunk/kv"
@@ -76,11 +77,25 @@ func (x *Lists) step(ctx context.Context, txn kv.Txn, p *Pass) (done bool, err e
 
 var errEnough = errors.New("enough entries")
 
+// batches are reused, since the merger would otherwise allocate several times the size of what it merges.
+var batches = sync.Pool{New: func() any { return new(kv.Batch) }}
+
+// maxPooledBytes keeps the memory of a rare large merge out of the pools.
+const maxPooledBytes = 4 << 20
+
+func releaseBatch(b *kv.Batch) {
+	if b.Reset(); cap(b.Keys)+cap(b.Values) <= maxPooledBytes {
+		batches.Put(b)
+	}
+}
+
 // scanLatest calls fn for the newest committed versions in a span, until it returns errEnough.
 func scanLatest(ctx context.Context, txn kv.Txn, span kv.Span, opts kv.ScanOptions, fn func(key, value []byte) error) error {
 	scan := txn.LatestScan(span, opts)
 	defer scan.Close()
-	for batch := new(kv.Batch); ; {
+	batch := batches.Get().(*kv.Batch)
+	defer releaseBatch(batch)
+	for {
 		if err := scan.Next(ctx, batch, cmp.Or(opts.Limit, vector.Size)); err != nil || batch.Len() == 0 {
 			return err
 		}
@@ -121,11 +136,8 @@ func (x *Lists) hasWriters(ctx context.Context, txn kv.Txn, epoch uint64, patien
 	return false, err
 }
 
-// pendingRow is the net effect of a row's pending entries.
-type pendingRow struct {
-	terms   []byte
-	removed bool
-}
+// pendingRow is the net effect of a row's pending entries. Its fields are places among the entries that a flush takes, or -1.
+type pendingRow struct{ addition, removal int }
 
 // flush moves the first entries of the old epochs into a segment. It reports whether it has come to their end.
 func (x *Lists) flush(ctx context.Context, txn kv.Txn, m *manifest, p *Pass) (drained bool, err error) {
@@ -139,33 +151,35 @@ func (x *Lists) flush(ctx context.Context, txn kv.Txn, m *manifest, p *Pass) (dr
 	if p.takesCurrent {
 		epochs = append(slices.Clip(epochs), oldEpoch{number: m.epoch})
 	}
-	rows, stop, err := x.lockRows(ctx, txn, epochs)
+	locked, stop, err := x.lockRows(ctx, txn, epochs)
 	if err != nil {
 		return false, err
 	}
+	rows, taken := slices.Repeat([]pendingRow{{-1, -1}}, len(locked)), batches.Get().(*kv.Batch)
+	defer releaseBatch(taken)
 	// Read the entries again, since they may have changed before their rows were locked.
-	var taken kv.Batch
 	var old []oldEpoch
 	for i, e := range epochs {
 		span := x.epochSpan(e)
 		var left []byte // the first key that stays
 		err := scanLatest(ctx, txn, span, kv.ScanOptions{}, func(key, value []byte) error {
 			_, kind, row := parsePendingKey(key)
-			r, stopped := rows[string(row)], stop != nil && bytes.Compare(key, stop) >= 0
-			if left == nil && (r == nil || stopped) {
+			r, isLocked := locked[string(row)]
+			stopped := stop != nil && bytes.Compare(key, stop) >= 0
+			if left == nil && (!isLocked || stopped) {
 				left = bytes.Clone(key)
 			}
 			switch {
 			case stopped:
 				return errEnough
-			case r == nil:
+			case !isLocked:
 				return nil
 			case kind == removal:
-				r.terms, r.removed = nil, true
+				rows[r] = pendingRow{-1, taken.Len()}
 			default:
-				r.terms = bytes.Clone(value)
+				rows[r].addition = taken.Len()
 			}
-			taken.Append(key, nil)
+			taken.Append(key, value)
 			p.Entries, p.Bytes = p.Entries+1, p.Bytes+len(key)+len(value)
 			return nil
 		})
@@ -185,14 +199,14 @@ func (x *Lists) flush(ctx context.Context, txn kv.Txn, m *manifest, p *Pass) (dr
 			return false, err
 		}
 	}
-	var added []rowTerms
+	added := make([]rowTerms, 0, len(rows))
 	var removed [][]byte
-	for row, r := range rows {
-		if r.removed {
-			removed = append(removed, []byte(row))
+	for _, r := range rows {
+		if r.removal >= 0 {
+			removed = append(removed, taken.Key(r.removal)[pendingHeader:])
 		}
-		if r.terms != nil {
-			added = append(added, rowTerms{[]byte(row), r.terms})
+		if r.addition >= 0 {
+			added = append(added, rowTerms{taken.Key(r.addition)[pendingHeader:], taken.Value(r.addition)})
 		}
 	}
 	if err := x.markDeleted(ctx, txn, m, removed, p.Now); err != nil {
@@ -201,10 +215,10 @@ func (x *Lists) flush(ctx context.Context, txn kv.Txn, m *manifest, p *Pass) (dr
 	return stop == nil, x.addSegment(ctx, m, added, txn.Put)
 }
 
-// lockRows takes the guard locks of the first rows that have pending entries, as far as they are free (L3). stop is the key
-// of the entry at which it has had enough, or nil.
-func (x *Lists) lockRows(ctx context.Context, txn kv.Txn, epochs []oldEpoch) (rows map[string]*pendingRow, stop []byte, err error) {
-	rows, size := map[string]*pendingRow{}, 0
+// lockRows takes the guard locks of the first rows that have pending entries, as far as they are free (L3), and numbers
+// these rows. stop is the key of the entry at which it has had enough, or nil.
+func (x *Lists) lockRows(ctx context.Context, txn kv.Txn, epochs []oldEpoch) (rows map[string]int, stop []byte, err error) {
+	rows, size := map[string]int{}, 0
 	for i := 0; i < len(epochs) && stop == nil && err == nil; i++ {
 		err = scanLatest(ctx, txn, x.epochSpan(epochs[i]), kv.ScanOptions{}, func(key, value []byte) error {
 			if len(rows) >= x.mergeRows || size >= x.bufferBytes {
@@ -216,7 +230,11 @@ func (x *Lists) lockRows(ctx context.Context, txn kv.Txn, epochs []oldEpoch) (ro
 			if errors.Is(err, kv.ErrSkipped) {
 				return nil
 			}
-			rows[string(row)], size = new(pendingRow), size+len(key)+len(value)
+			if _, known := rows[string(row)]; !known {
+				number := len(rows)
+				rows[string(row)] = number
+			}
+			size += len(key) + len(value)
 			return err
 		})
 	}

@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"hash/maphash"
+	"math/bits"
 	"slices"
-	"strings"
+	"sync"
 
+	"datapunk/internal/abbrev"
 	"datapunk/kv"
 	"datapunk/types/vector"
 )
@@ -82,40 +85,114 @@ func (w *segmentWriter) finish(m *manifest) (err error) {
 	return err
 }
 
-// addSegment inverts the terms of some rows, which it sorts.
-func (x *Lists) addSegment(ctx context.Context, m *manifest, rows []rowTerms, put putter) (err error) {
-	if len(rows) == 0 {
-		return nil
+// inverter has the memory in which addSegment inverts rows. It is reused, and has no pointers for the garbage collector to follow.
+type inverter struct {
+	text     []byte     // the distinct terms
+	lists    []termList // one for each of them
+	slots    []int32    // a hash table with open addressing: places in lists, plus one
+	used     []int32    // the places of each row's terms
+	ends     []int      // in used, for each row
+	ordinals []int32
+	order    []uint64
+}
+
+// termList locates a term and its rows.
+type termList struct {
+	from, to   uint32 // in text
+	start, end int32  // in ordinals
+}
+
+var (
+	inverters = sync.Pool{New: func() any { return new(inverter) }}
+	termSeed  = maphash.MakeSeed()
+)
+
+func (v *inverter) release() {
+	if cap(v.text)+4*cap(v.used) <= maxPooledBytes {
+		inverters.Put(v)
 	}
-	slices.SortFunc(rows, func(a, b rowTerms) int { return bytes.Compare(a.row, b.row) })
-	type list struct {
-		term       string
-		start, end int32 // in ordinals
+}
+
+func (v *inverter) term(list int) []byte { return v.text[v.lists[list].from:v.lists[list].to] }
+
+// slot returns the one that has a term, or the empty one for it.
+func (v *inverter) slot(term []byte) *int32 {
+	for i := maphash.Bytes(termSeed, term); ; i++ {
+		if s := &v.slots[i&uint64(len(v.slots)-1)]; *s == 0 || bytes.Equal(v.term(int(*s-1)), term) {
+			return s
+		}
 	}
-	var (
-		lists   []list
-		numbers = map[string]int32{} // places in lists
-		used    []int32              // those of each row's terms
-		ends    = make([]int, len(rows))
-		terms   [][]byte
-	)
-	w := x.newSegmentWriter(m, put)
-	for i, r := range rows {
+}
+
+// rehash gives the hash table a size that is a power of two.
+func (v *inverter) rehash(size int) {
+	v.slots = slices.Grow(v.slots[:0], size)[:size]
+	clear(v.slots)
+	for i := range v.lists {
+		*v.slot(v.term(i)) = int32(i + 1)
+	}
+}
+
+// add counts a term of the current row.
+func (v *inverter) add(term []byte) {
+	s := v.slot(term)
+	if *s == 0 {
+		v.lists = append(v.lists, termList{from: uint32(len(v.text)), to: uint32(len(v.text) + len(term))})
+		v.text, *s = append(v.text, term...), int32(len(v.lists))
+	}
+	v.lists[*s-1].end++
+	if v.used = append(v.used, *s-1); 2*len(v.lists) > len(v.slots) {
+		v.rehash(4 * len(v.slots))
+	}
+}
+
+// invert makes the lists of some rows, and sorts them.
+func (v *inverter) invert(ctx context.Context, rows []rowTerms) (err error) {
+	v.text, v.lists, v.used, v.ends = v.text[:0], v.lists[:0], v.used[:0], v.ends[:0]
+	v.rehash(4 << bits.Len(uint(len(rows))))
+	var terms [][]byte
+	for _, r := range rows {
 		if terms, err = splitTerms(terms[:0], r.terms); err != nil {
 			return err
 		}
 		for _, t := range terms {
-			n, known := numbers[string(t)]
-			if !known {
-				n, lists = int32(len(lists)), append(lists, list{term: string(t)})
-				numbers[lists[n].term] = n
-			}
-			lists[n].end++
-			if used = append(used, n); len(used)%(64*vector.Size) == 0 && ctx.Err() != nil {
+			if v.add(t); len(v.used)%(64*vector.Size) == 0 && ctx.Err() != nil {
 				return ctx.Err()
 			}
 		}
-		ends[i] = len(used)
+		v.ends = append(v.ends, len(v.used))
+	}
+	total := int32(0)
+	for i := range v.lists {
+		l := &v.lists[i]
+		l.start, l.end, total = total, total, total+l.end
+	}
+	v.ordinals = slices.Grow(v.ordinals[:0], len(v.used))[:len(v.used)]
+	row := 0
+	for i, n := range v.used {
+		for i >= v.ends[row] {
+			row++
+		}
+		v.ordinals[v.lists[n].end] = int32(row)
+		v.lists[n].end++
+	}
+	v.order = abbrev.Order(v.order, len(v.lists), v.term)
+	return nil
+}
+
+// addSegment inverts the terms of some rows, which it sorts.
+func (x *Lists) addSegment(ctx context.Context, m *manifest, rows []rowTerms, put putter) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	slices.SortFunc(rows, func(a, b rowTerms) int { return bytes.Compare(a.row, b.row) })
+	v := inverters.Get().(*inverter)
+	defer v.release()
+	if err := v.invert(ctx, rows); err != nil {
+		return err
+	}
+	w := x.newSegmentWriter(m, put)
+	for _, r := range rows {
 		if err := w.addRow(r.row); err != nil {
 			return err
 		}
@@ -123,24 +200,8 @@ func (x *Lists) addSegment(ctx context.Context, m *manifest, rows []rowTerms, pu
 	if err := w.endRows(); err != nil {
 		return err
 	}
-	total := int32(0)
-	for i := range lists {
-		l := &lists[i]
-		l.start, l.end, total = total, total, total+l.end
-	}
-	ordinals, row := make([]int32, total), 0
-	for i, n := range used {
-		for i >= ends[row] {
-			row++
-		}
-		ordinals[lists[n].end] = int32(row)
-		lists[n].end++
-	}
-	slices.SortFunc(lists, func(a, b list) int { return strings.Compare(a.term, b.term) })
-	var term []byte
-	for _, l := range lists {
-		term = append(term[:0], l.term...)
-		if err := w.addTerm(term, ordinals[l.start:l.end]); err != nil {
+	for _, i := range v.order {
+		if err := w.addTerm(v.term(int(i)), v.ordinals[v.lists[i].start:v.lists[i].end]); err != nil {
 			return err
 		}
 	}

@@ -25,17 +25,27 @@ func (s *Daemon) MergePostingLists(ctx context.Context) {
 		} else if sweep {
 			e.addListIndexes(due)
 		}
-		for ref, work := range due {
-			if e.Now() < e.Tables.Rows.RetryAt(uint32(ref.Storage)) {
-				continue
-			}
-			switch err := e.mergeInBackground(background.Mark(ctx), ref); {
-			case err == nil || errors.Is(err, ErrGone):
-				e.ListBacklog.Done(ref, work)
-			case !errors.Is(err, kv.ErrLockNotAvailable) && !e.Follows() && ctx.Err() == nil:
-				s.Logf("merging the posting lists of index %d in database %d: %v", ref.Index, ref.Database, err)
-				e.Tables.Rows.BackOff(uint32(ref.Storage), e.Now()+failureBackoff)
-			}
+		if len(due) > 0 {
+			s.mergeDue(background.Mark(ctx), due)
+		}
+	}
+}
+
+// mergeDue makes a pass over each of some indexes. They share a session, and so its write buffer.
+func (s *Daemon) mergeDue(ctx context.Context, due map[inverted.Ref]inverted.Work) {
+	e := s.Node
+	session := e.DB.NewSession()
+	defer session.Close()
+	for ref, work := range due {
+		if e.Now() < e.Tables.Rows.RetryAt(uint32(ref.Storage)) {
+			continue
+		}
+		switch err := e.mergeInBackground(ctx, session, ref); {
+		case err == nil || errors.Is(err, ErrGone):
+			e.ListBacklog.Done(ref, work)
+		case !errors.Is(err, kv.ErrLockNotAvailable) && !e.Follows() && ctx.Err() == nil:
+			s.Logf("merging the posting lists of index %d in database %d: %v", ref.Index, ref.Database, err)
+			e.Tables.Rows.BackOff(uint32(ref.Storage), e.Now()+failureBackoff)
 		}
 	}
 }
@@ -75,13 +85,12 @@ func (e *Node) listIndex(ref inverted.Ref) (*desc.Relation, error) {
 
 // mergeInBackground makes a pass over an index. Each step locks the table as a writer does, and gives up if it would have to
 // wait. It needs no SQL session, since the terms are extracted already.
-func (e *Node) mergeInBackground(ctx context.Context, ref inverted.Ref) error {
+func (e *Node) mergeInBackground(ctx context.Context, s kv.Session, ref inverted.Ref) error {
 	index, err := e.listIndex(ref)
 	if err != nil {
 		return err
 	}
-	s, noWait := e.DB.NewSession(), kv.Wait{Policy: kv.NoWait}
-	defer s.Close()
+	noWait := kv.Wait{Policy: kv.NoWait}
 	relation := func(oid types.OID) kv.ObjectID {
 		return kv.ObjectID{Database: uint32(ref.Database), Class: uint32(desc.ClassRelation), Object: uint32(oid)}
 	}

@@ -78,18 +78,5 @@ func Beginning(s string) Query { return beginning('x', s) }
 // Without is met by values that have no terms.
 func Without() Query { return Query{Term: []byte{nothing}} }
 
-// of returns the terms of a value, not in order.
-func (c *Class) of(v *vector.Vector, i int) [][]byte {
-	texts := c.Terms(v, i)
-	if len(texts) == 0 {
-		return [][]byte{{nothing}}
-	}
-	terms := make([][]byte, len(texts))
-	for n, t := range texts {
-		terms[n] = text('x', t)
-	}
-	return terms
-}
-
 // silent is the class of index keys that have no terms, and that no operator searches.
 var silent = &Class{Terms: func(*vector.Vector, int) []string { return nil }}

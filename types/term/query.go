@@ -79,7 +79,7 @@ func (k *Kind) Query(strategy int, v *vector.Vector, i int, setting Setting) Que
 	}
 	switch strategy {
 	case documentContains:
-		return having(false, k.document(nil, v.Bytes(i), 'k', offset))
+		return having(false, k.document(new(Buffer), v.Bytes(i), 'k', offset))
 	case exists:
 		return Query{Term: text('k', v.String(i))}
 	case pathFinds, pathHolds:
@@ -125,7 +125,7 @@ func (k *Kind) Exact(strategy int, v *vector.Vector, i int) bool {
 	if k.elem.Type == nil || strategy != overlaps && strategy != contains {
 		return false
 	}
-	return !slices.ContainsFunc(k.elements(v, i, false), func(t []byte) bool { return t[0] != element })
+	return !slices.ContainsFunc(k.elements(new(Buffer), v, i, false), func(t []byte) bool { return t[0] != element })
 }
 
 func exact(q textsearch.Query) bool {
@@ -149,7 +149,9 @@ func (k *Kind) demanded(d jsonpath.Demand) Query {
 			path = hash(path, text('k', key))
 		}
 		// A string has one term as the value of a key and another in an array, which a path may pass unseen.
-		return having(true, slices.CompactFunc(k.document(k.document(nil, d.Scalar, 'k', path), d.Scalar, 's', path), bytes.Equal))
+		b := new(Buffer)
+		k.document(b, d.Scalar, 'k', path)
+		return having(true, slices.CompactFunc(k.document(b, d.Scalar, 's', path), bytes.Equal))
 	}
 	q := Query{Any: d.Any}
 	for _, part := range d.Of {
@@ -236,13 +238,13 @@ func (q *Query) Narrow(other Query) bool {
 func (k *Kind) arrays(strategy int, v *vector.Vector, i int) Query {
 	switch strategy {
 	case overlaps:
-		return having(true, k.elements(v, i, true))
+		return having(true, k.elements(new(Buffer), v, i, true))
 	case contains:
-		return having(false, k.elements(v, i, false))
+		return having(false, k.elements(new(Buffer), v, i, false))
 	case contained:
-		return having(true, append(k.elements(v, i, true), []byte{nothing}))
+		return having(true, append(k.elements(new(Buffer), v, i, true), []byte{nothing}))
 	}
-	return having(false, k.Of(v, i))
+	return having(false, k.Of(new(Buffer), v, i))
 }
 
 func having(any bool, terms [][]byte) Query {

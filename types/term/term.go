@@ -23,6 +23,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+	"sync"
 
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -78,44 +79,83 @@ const (
 	longest = 64
 )
 
-// Of returns the terms of a value, each once and in order; NULL has none.
-func (k *Kind) Of(v *vector.Vector, i int) [][]byte {
-	if v.Null(i) {
-		return nil
-	}
-	var terms [][]byte
-	if k.class != nil {
-		terms = k.class.of(v, i)
-	} else if k.value.Type != nil {
-		return [][]byte{k.whole(v, i)}
-	} else if k.words {
-		lexemes := textsearch.Decode(v.String(i))
-		terms = slices.Grow(terms, len(lexemes))
-		for _, l := range lexemes {
-			terms = append(terms, text('w', l.Word))
-		}
-	} else if k.elem.Type == nil {
-		terms = k.document(nil, v.Bytes(i), 'k', offset)
-	} else if terms = k.elements(v, i, false); len(terms) == 0 {
-		return [][]byte{{nothing}}
-	}
-	slices.SortFunc(terms, bytes.Compare)
-	return slices.CompactFunc(terms, bytes.Equal)
+// Buffer has the memory for the terms of a value. Its zero value is ready for use.
+type Buffer struct {
+	terms   [][]byte
+	data    []byte
+	lexemes textsearch.Document
 }
 
-// elements are the terms of an array's elements, without those that are null if present.
-func (k *Kind) elements(v *vector.Vector, i int, present bool) [][]byte {
-	a, err := array.Decode(v.Bytes(i), v.Type.Root().Elem)
-	if err != nil {
-		return nil
+var buffers = sync.Pool{New: func() any { return new(Buffer) }}
+
+// NewBuffer returns a buffer that may have been used before.
+func NewBuffer() *Buffer { return buffers.Get().(*Buffer) }
+
+// Release ends the use of a buffer and of its terms.
+func (b *Buffer) Release() {
+	const maxPooledTerms = 1 << 13
+	if cap(b.terms) <= maxPooledTerms {
+		buffers.Put(b)
 	}
-	terms := make([][]byte, 0, a.N)
-	for n := range a.N {
+}
+
+// add adds a term that has been appended to an empty slice from b.spare.
+func (b *Buffer) add(term []byte) {
+	if len(term) <= cap(b.data)-len(b.data) {
+		b.data = b.data[:len(b.data)+len(term)]
+	}
+	b.terms = append(b.terms, slices.Clip(short(term)))
+}
+
+// spare returns an empty slice with room for a term that is not hashed.
+func (b *Buffer) spare() []byte {
+	if cap(b.data)-len(b.data) < longest {
+		b.data = make([]byte, 0, max(2*cap(b.data), 2*longest)) // the earlier terms stay where they are
+	}
+	return b.data[len(b.data):]
+}
+
+func (b *Buffer) addText(what byte, s string) { b.add(appendText(b.spare(), what, s)) }
+
+// Of returns the terms of a value, each once and in order; NULL has none. They are valid until the next use of the buffer.
+func (k *Kind) Of(b *Buffer, v *vector.Vector, i int) [][]byte {
+	b.terms, b.data = b.terms[:0], b.data[:0]
+	switch {
+	case v.Null(i):
+		return nil
+	case k.value.Type != nil:
+		return append(b.terms, k.whole(v, i))
+	case k.words:
+		b.lexemes = b.lexemes[:0].Read(v.String(i))
+		for _, l := range b.lexemes {
+			b.addText('w', l.Word)
+		}
+		clear(b.lexemes)
+	case k.class != nil:
+		for _, t := range k.class.Terms(v, i) {
+			b.addText('x', t)
+		}
+	case k.elem.Type != nil:
+		k.elements(b, v, i, false)
+	default:
+		k.document(b, v.Bytes(i), 'k', offset)
+	}
+	if len(b.terms) == 0 && (k.class != nil || k.elem.Type != nil) {
+		b.add(append(b.spare(), nothing))
+	}
+	slices.SortFunc(b.terms, bytes.Compare)
+	return slices.CompactFunc(b.terms, bytes.Equal)
+}
+
+// elements adds the terms of an array's elements, without those that are null if present. It returns all terms of the buffer.
+func (k *Kind) elements(b *Buffer, v *vector.Vector, i int, present bool) [][]byte {
+	a, err := array.Decode(v.Bytes(i), v.Type.Root().Elem)
+	for n := 0; err == nil && n < a.N; n++ {
 		if !present || !a.Elems.Null(n) {
-			terms = append(terms, short(keycodec.Append(nil, k.elem, a.Elems, n)))
+			b.add(keycodec.Append(b.spare(), k.elem, a.Elems, n))
 		}
 	}
-	return terms
+	return b.terms
 }
 
 // form is the term of a value itself, and whole the one that stands for it.
@@ -142,48 +182,50 @@ func hash(h uint64, b []byte) uint64 {
 	return h
 }
 
-// text is the term of a string: the zero byte ends it.
-func text(what byte, s string) []byte {
-	t := append(make([]byte, 0, len(s)+2), what)
-	return short(append(append(t, s...), 0)) // jsonb has no strings with zero bytes
+// text is the term of a string.
+func text(what byte, s string) []byte { return short(appendText(make([]byte, 0, len(s)+2), what, s)) }
+
+// appendText ends a string with a zero byte, which no text has.
+func appendText(dst []byte, what byte, s string) []byte {
+	return append(append(append(dst, what), s...), 0)
 }
 
-// document appends the terms of a jsonb value. what is the kind of term for a string at this position, and path is the hash of
-// the keys that lead to it.
-func (k *Kind) document(terms [][]byte, b []byte, what byte, path uint64) [][]byte {
-	var own []byte
-	switch jsonb.KindOf(b) {
+// document adds the terms of a jsonb value, and returns all terms of the buffer. what is the kind of term for a string at this
+// position, and path is the hash of the keys that lead to it.
+func (k *Kind) document(b *Buffer, doc []byte, what byte, path uint64) [][]byte {
+	own := b.spare()
+	switch kind := jsonb.KindOf(doc); kind {
 	case jsonb.Array, jsonb.Object:
-		object := jsonb.KindOf(b) == jsonb.Object
-		jsonb.Each(b, func(_ int, key string, value []byte) bool {
-			within, at := byte('k'), path
-			if object {
-				within = 's'
-				if named := text('k', key); k.paths {
-					at = hash(path, named)
-				} else {
-					terms = append(terms, named)
-				}
+		jsonb.Each(doc, func(_ int, key string, value []byte) bool {
+			switch {
+			case kind == jsonb.Array:
+				k.document(b, value, 'k', path)
+			case k.paths:
+				k.document(b, value, 's', hash(path, short(appendText(b.spare(), 'k', key))))
+			default:
+				b.addText('k', key)
+				k.document(b, value, 's', path)
 			}
-			terms = k.document(terms, value, within, at)
 			return true
 		})
-		return terms
+		return b.terms
 	case jsonb.String:
-		own = text(what, jsonb.Text(b))
+		own = appendText(own, what, jsonb.Text(doc))
 	case jsonb.Number:
-		own = short(numeric.AppendKey([]byte{'n'}, jsonb.Num(b)))
+		own = numeric.AppendKey(append(own, 'n'), jsonb.Num(doc))
 	case jsonb.True:
-		own = []byte{'t'}
+		own = append(own, 't')
 	case jsonb.False:
-		own = []byte{'f'}
+		own = append(own, 'f')
 	default:
-		own = []byte{'0'}
+		own = append(own, '0')
 	}
 	if k.paths {
-		own = binary.BigEndian.AppendUint64([]byte{'p'}, hash(path, own))
+		path = hash(path, short(own))
+		own = binary.BigEndian.AppendUint64(append(b.spare(), 'p'), path)
 	}
-	return append(terms, own)
+	b.add(own)
+	return b.terms
 }
 
 // KeyForm returns the column in whose key form the terms have an element or the value. Its Type is nil if they have neither.

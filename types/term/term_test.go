@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 
 	"datapunk/internal/testsize"
@@ -46,7 +48,7 @@ func TestContains(t *testing.T) {
 	for _, class := range []string{"", "jsonb_path_ops"} {
 		k, apart := For(types.JSONB, class, 0), 0
 		for i, a := range docs {
-			terms := k.Of(vector.Value(types.JSONB, a), 0)
+			terms := k.Of(new(Buffer), vector.Value(types.JSONB, a), 0)
 			for j, b := range docs {
 				found := has(terms, k.Query(documentContains, vector.Value(types.JSONB, b), 0, nil))
 				if jsonb.Contains(a, b) && !found {
@@ -111,7 +113,7 @@ func TestPaths(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				found := has(k.Of(vector.Value(types.JSONB, d), 0), q)
+				found := has(k.Of(new(Buffer), vector.Value(types.JSONB, d), 0), q)
 				items, _ := new(jsonpath.Runner).Query(text, d, jsonpath.Options{Silent: true})
 				switch {
 				case len(items) > 0 && (strategy == pathFinds || jsonb.KindOf(items[0]) == jsonb.True):
@@ -125,6 +127,27 @@ func TestPaths(t *testing.T) {
 		}
 		if wanted < 1000 || spared < 1000 {
 			t.Errorf("%s: %d documents were wanted, and %d spared", class, wanted, spared)
+		}
+	}
+}
+
+// A buffer gives the same terms whatever it has held before, also where they outgrow its memory or are hashed.
+func TestBufferReuse(t *testing.T) {
+	r, b := rand.New(rand.NewPCG(3, 4)), new(Buffer)
+	var words []string
+	k := &Kind{class: &Class{Terms: func(*vector.Vector, int) []string { return words }}}
+	for range 300 {
+		var want [][]byte
+		for words = words[:0]; len(words) == 0 || r.IntN(20) > 0; {
+			words = append(words, strings.Repeat(string(rune('a'+r.IntN(3))), r.IntN(1+r.IntN(300))))
+			want = append(want, text('x', words[len(words)-1]))
+		}
+		slices.SortFunc(want, bytes.Compare)
+		if r.IntN(10) == 0 {
+			b = new(Buffer)
+		}
+		if got := k.Of(b, vector.Value(types.Int8, int64(0)), 0); !slices.EqualFunc(got, slices.CompactFunc(want, bytes.Equal), bytes.Equal) {
+			t.Fatalf("%q has the terms %q", words, got)
 		}
 	}
 }
