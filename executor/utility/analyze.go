@@ -382,17 +382,19 @@ func (s *sample) column(v *vector.Vector, t *types.Type, collation types.OID, ta
 func sortRows(rows []int32, v *vector.Vector, c keycodec.Column,
 	compare func(a *vector.Vector, i int, b *vector.Vector, k int) int) {
 	type entry struct {
-		head uint64
-		row  int32
+		head       uint64
+		row, place int32
 	}
-	list := make([]entry, len(rows))
+	const abbreviated = 1 + 8 + 16 // the bytes of a key that are in the null marker, its head and its tail
+	list, tails := make([]entry, len(rows)), make([][2]uint64, len(rows))
 	var key []byte
-	whole := true      // no key is longer than its abbreviation
+	longest := 0       // of the keys
 	var varying uint64 // the bits in which heads differ
 	for i, row := range rows {
-		key = append(keycodec.Append(key[:0], c, v, int(row)), make([]byte, 8)...)
-		whole = whole && len(key) <= 1+8+8
-		list[i] = entry{binary.BigEndian.Uint64(key[1:]), row} // skip the null marker
+		key = keycodec.Append(key[:0], c, v, int(row))
+		longest, key = max(longest, len(key)), append(key, make([]byte, abbreviated)...)
+		list[i] = entry{binary.BigEndian.Uint64(key[1:]), row, int32(i)}
+		tails[i] = [2]uint64{binary.BigEndian.Uint64(key[1+8:]), binary.BigEndian.Uint64(key[1+8+8:])}
 		varying |= list[i].head ^ list[0].head
 	}
 	spare := make([]entry, len(list))
@@ -413,11 +415,17 @@ func sortRows(rows []int32, v *vector.Vector, c keycodec.Column,
 		}
 		list, spare = spare, list
 	}
-	for from, to := 0, 0; !whole && from < len(list); from = to {
+	for from, to := 0, 0; longest > 1+8 && from < len(list); from = to {
 		for to < len(list) && list[to].head == list[from].head {
 			to++
 		}
-		slices.SortFunc(list[from:to], func(a, b entry) int { return cmp.Or(compare(v, int(a.row), v, int(b.row)), int(a.row-b.row)) })
+		slices.SortFunc(list[from:to], func(a, b entry) int {
+			order := slices.Compare(tails[a.place][:], tails[b.place][:])
+			if order == 0 && longest > abbreviated {
+				order = compare(v, int(a.row), v, int(b.row))
+			}
+			return cmp.Or(order, int(a.row-b.row))
+		})
 	}
 	for i := range list {
 		rows[i] = list[i].row
