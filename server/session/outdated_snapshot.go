@@ -12,6 +12,7 @@ import (
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/server/auth/login"
+	"datapunk/server/cluster/follower"
 	"datapunk/sql/logical"
 )
 
@@ -69,6 +70,8 @@ func (s *Session) outdatedBorrowedSnapshot(snapshot catalog.Snapshot) uint64 {
 	view := s.calls.Borrowed()
 	if view == nil {
 		return 0
+	} else if then := s.catalogAtSnapshot(); then != nil && then.Version() != snapshot.Version() {
+		return uint64(view.Snapshot())
 	}
 	if s.env.CatalogChanges != nil { // only the work of others counts
 		if committed, err := s.engine.Catalog.Latest(s.env.Database.OID); err == nil {
@@ -79,6 +82,39 @@ func (s *Session) outdatedBorrowedSnapshot(snapshot catalog.Snapshot) uint64 {
 		return at
 	}
 	return 0
+}
+
+// followerView is an open view that was taken on a follower under READ COMMITTED, with the catalog from just before it.
+type followerView struct {
+	view    kv.View
+	catalog catalog.Snapshot
+}
+
+// newView takes a view of the transaction. language.CloseView releases it.
+func (s *Session) newView(ctx context.Context) (kv.View, error) {
+	before := s.standby.Catalog
+	if s.standby.Coordinates {
+		before, _ = s.latestCatalog() // if the database is gone, the next query says so
+	}
+	view, err := s.env.Txn.View(ctx)
+	if view = s.extensions().views.Attach(view); err == nil && before != nil && s.env.Txn.Options().Isolation == kv.ReadCommitted {
+		s.followerViews = append(s.followerViews, followerView{view, before})
+	}
+	return view, err
+}
+
+// catalogAtSnapshot returns the catalog from just before the snapshot of the next query, if that was taken on a follower and may be
+// older than the query's catalog. Otherwise it returns nil. A follower compares the two, since its descriptors have no Since.
+func (s *Session) catalogAtSnapshot() catalog.Snapshot {
+	for _, v := range s.followerViews {
+		if v.view == s.calls.Borrowed() {
+			return v.catalog
+		}
+	}
+	if s.standby.Coordinates {
+		return s.standby.AtSnapshot
+	}
+	return nil
 }
 
 // errCompressed says that a table was compressed between planning a statement and taking its snapshot. Most callers plan again.
@@ -168,8 +204,8 @@ func (s *Session) withLeaving(latest catalog.Snapshot) catalog.Snapshot {
 // writable refuses to lock or change rows of a table that was rewritten after the transaction's snapshot.
 func (s *Session) writable(snapshot catalog.Snapshot, uses []logical.Use) error {
 	at := s.outdatedSnapshot(snapshot)
-	if at != 0 && s.standby.Coordinates {
-		return s.standby.CheckSameStorage(snapshot, uses)
+	if then := s.catalogAtSnapshot(); at != 0 && then != nil {
+		return follower.CheckSameStorage(then, snapshot, uses)
 	}
 	for _, u := range uses {
 		if r := snapshot.Relation(u.Relation); at != 0 && r != nil && u.Mode > uint8(kv.AccessShare) && r.At(at).Storage != r.Storage {

@@ -11,6 +11,7 @@ import (
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
+	"datapunk/server/cluster/follower"
 	"datapunk/server/runtime/systable"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -66,8 +67,8 @@ func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector
 		env.Functions, o.Env = s.functions(snapshot), &env
 	}
 	o.System, o.Snapshot = systable.New(&s.envs.systable, snapshot, nil).Estimate, s.outdatedSnapshot(snapshot)
-	if o.Snapshot != 0 && s.standby.Coordinates {
-		o.Hidden = s.standby.BuiltAfterSnapshot
+	if then := s.catalogAtSnapshot(); o.Snapshot != 0 && then != nil {
+		o.Hidden = func(index *desc.Relation) bool { return follower.BuiltAfter(then, index) }
 	}
 	if withholds := s.engine.Maintenance.WithholdsIndex; withholds != nil {
 		hidden := o.Hidden

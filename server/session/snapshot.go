@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"slices"
 
 	"datapunk/executor/op"
 	"datapunk/kv"
@@ -16,11 +17,10 @@ func (x *execution) takeView(ctx context.Context) (view kv.View, err error) {
 	if x.lent = s.calls.Borrows() && !s.newest; x.lent {
 		return s.calls.View()
 	}
-	if s.setScope(shard.Scope(x.plan.Scope)); s.newest {
-		view, err = s.env.Txn.Newest(ctx)
-	} else {
-		view, err = s.env.Txn.View(ctx)
+	if s.setScope(shard.Scope(x.plan.Scope)); !s.newest {
+		return s.newView(ctx)
 	}
+	view, err = s.env.Txn.Newest(ctx)
 	return s.extensions().views.Attach(view), err
 }
 
@@ -58,8 +58,7 @@ func (l language) OpenView() (kv.View, error) {
 		l.s.env.Txn.NextCommand()
 	}
 	l.s.setScope(shard.Global)
-	view, err := l.s.env.Txn.View(l.s.env.Eval.Context)
-	return l.s.extensions().views.Attach(view), err
+	return l.s.newView(l.s.env.Eval.Context)
 }
 
 // CloseView implements call.Session. A cursor that has borrowed the view becomes its owner.
@@ -70,6 +69,7 @@ func (l language) CloseView(view kv.View) {
 			return
 		}
 	}
+	l.s.followerViews = slices.DeleteFunc(l.s.followerViews, func(v followerView) bool { return v.view == view })
 	view.Close()
 }
 

@@ -38,6 +38,7 @@ type txnState struct {
 	held           []string            // WITH HOLD cursors materialized for the commit
 	ticket         *loadcontrol.Ticket // nil without load control
 	unseenWriters  asof.Writers
+	followerViews  []followerView
 	stopTimer      func() bool // stops transaction_timeout; nil if it is not running
 }
 

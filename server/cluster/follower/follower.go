@@ -202,15 +202,16 @@ func (b *State) CheckWhole(uses []logical.Use) error {
 
 const stalenessSetting = "datapunk.max_staleness"
 
-// CheckSameStorage refuses the tables that a coordinating follower cannot read at its snapshot, since it does not know their former storage.
-func (b *State) CheckSameStorage(snapshot catalog.Snapshot, uses []logical.Use) error {
+// CheckSameStorage refuses the tables that a follower cannot read at a snapshot, since it does not know their former storage.
+// atSnapshot is the catalog from just before that snapshot, and current the one of the query.
+func CheckSameStorage(atSnapshot, current catalog.Snapshot, uses []logical.Use) error {
 	for _, u := range uses {
-		table := snapshot.Relation(u.Relation)
+		table := current.Relation(u.Relation)
 		if table == nil {
 			continue
 		}
-		for _, now := range table.InheritanceTree(snapshot) {
-			if then := b.AtSnapshot.Relation(now.OID); then != nil && (then.Storage != now.Storage || then.Leaving != now.Leaving) {
+		for _, now := range table.InheritanceTree(current) {
+			if then := atSnapshot.Relation(now.OID); then != nil && (then.Storage != now.Storage || then.Leaving != now.Leaving) {
 				return pgerr.Newf(pgerr.TRSerializationFailure, "could not serialize access because \"%s\" was rewritten after the snapshot", now.Name)
 			}
 		}
@@ -218,9 +219,9 @@ func (b *State) CheckSameStorage(snapshot catalog.Snapshot, uses []logical.Use) 
 	return nil
 }
 
-// BuiltAfterSnapshot reports whether a coordinating follower's snapshot may lack entries of an index.
-func (b *State) BuiltAfterSnapshot(index *desc.Relation) bool {
-	then := b.AtSnapshot.Relation(index.OID)
+// BuiltAfter reports whether a snapshot may lack entries of an index, given the catalog from just before it.
+func BuiltAfter(atSnapshot catalog.Snapshot, index *desc.Relation) bool {
+	then := atSnapshot.Relation(index.OID)
 	return then == nil || then.Storage != index.Storage || then.Index.Invalid
 }
 
