@@ -135,7 +135,7 @@ one "create table document (id int primary key, n int, sum text, body text); cre
     else (select string_agg(encode(sha512(random()::text::bytea), 'base64'), '') from generate_series(1, bytes / 88)) end"
 one "set client_min_messages = warning; create extension vector; create extension pg_textsearch; create table searched (id int primary key, v vector(3), body text);
   create index on searched using hnsw (v vector_l2_ops); create index on searched using ivfflat (v vector_ip_ops) with (lists = 10);
-  create index on searched using bm25 (body) with (text_config = 'simple')"
+  create index on searched using bm25 (body) with (text_config = 'simple'); create index on searched using gin (to_tsvector('simple', body))"
 if [ -n "${TIER_LOCATION:-}" ]; then
   mkdir "$dir/other"
   one "create tablespace cold location '$TIER_LOCATION'"
@@ -179,7 +179,7 @@ for round in $(seq "$rounds"); do
   [ "$lost" = 0 ] || { echo "$lost acknowledged batches are lost"; exit 1; }
   intact=$(one "select sum is not distinct from ($digest) and not exists (select from document where md5(body) <> sum) from digest")
   [ "$intact" = t ] || { echo "large values are wrong or lost"; exit 1; }
-  for scan in "order by v <-> '[1,1,1]'" "order by v <#> '[1,1,1]'" "order by body <@> 'all'"; do
+  for scan in "order by v <-> '[1,1,1]'" "order by v <#> '[1,1,1]'" "order by body <@> 'all'" "where to_tsvector('simple', body) @@ 'all'"; do
     same=$(one "set enable_seqscan = off; select array(select id from searched order by id) = array(select * from (select id from searched $scan limit 9999) s order by id)")
     [ "$same" = t ] || { echo "an index has other rows than its table: $scan"; exit 1; }
   done
