@@ -98,17 +98,19 @@ func (x roleDDL) changedSettings(list []string, u *logical.Configure) ([]string,
 	if err != nil {
 		return nil, err
 	}
+	if name == desc.SessionUserChecked && !u.Reset && (u.Role != 0 || u.Database == 0 && u.In == "") {
+		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "parameter \"%s\" cannot be set for a role", name).WithHint("Use ALTER DATABASE.")
+	}
+	// A list may have a setting under two names, if a node of release 0.5 has added the newer one.
 	key, _ := desc.ParseSetting(name)
-	at := slices.IndexFunc(list, func(o string) bool { stored, _ := desc.ParseSetting(o); return strings.EqualFold(stored, key) })
-	list = slices.Clone(list)
+	matches := func(entry string) bool { stored, _ := desc.ParseSetting(entry); return strings.EqualFold(stored, key) }
+	at := slices.IndexFunc(list, matches)
+	list = slices.DeleteFunc(slices.Clone(list), matches)
 	switch {
-	case u.Reset && at >= 0:
-		return slices.Delete(list, at, at+1), nil
 	case u.Reset:
 		return list, nil
-	case at >= 0:
-		list[at] = name + "=" + u.Value
-		return list, nil
+	case at < 0:
+		at = len(list)
 	}
-	return append(list, name+"="+u.Value), nil
+	return slices.Insert(list, at, name+"="+u.Value), nil
 }

@@ -19,6 +19,9 @@ func TestDatabaseOfRelease03NeedsConfirmation(t *testing.T) {
 	const problems = "SELECT count(*) FROM datapunk.health WHERE name = 'data API' AND state = 'failing'"
 	c := startAnonymous(t)
 	c.Want("SELECT count(*) FROM pg_settings WHERE name = 'datapunk.compatible_release'", "0")
+	for _, role := range []string{"ALL", "other", "other IN DATABASE postgres"} {
+		c.Fails("ALTER ROLE "+role+" SET datapunk.api_session_user_checked = off", "cannot be set for a role")
+	}
 	c.Run("ALTER DATABASE postgres OWNER TO other")
 	for _, step := range [][2]string{{setMark + "0.3", setChecked + "on"}, {setMark + "unknown", setMark + "0.4"}, {setChecked + "false", setChecked + "true"}} {
 		refuse, confirm := step[0], step[1]
