@@ -143,15 +143,7 @@ func (p *sequencer) appendCommand(c *Command) error {
 		return err
 	}
 	sync := c.Durability != kv.Async && !c.Proposed() // in a cluster the Raft log is synced instead of the WAL
-	if len(c.Installs) > 0 && !c.Installs[0].Large {
-		applied, err := p.Store.WriteBack(c.Batch, true, func(b *pebble.Batch) error { return p.apply(b, sync) })
-		if applied != c.Batch {
-			p.Store.Discard(c.Batch)
-		}
-		if c.Batch = applied; err != nil {
-			return err
-		}
-	} else if err := p.apply(c.Batch, sync); err != nil {
+	if err := p.apply(c.Batch, sync); err != nil {
 		return err
 	}
 	if c.Proposed() {

@@ -104,7 +104,7 @@ func (g *Collector) applyDeletions(b *pebble.Batch) error {
 		return nil
 	}
 	n := int64(b.Count())
-	if _, err := g.Store.WriteBack(b, false, func(b *pebble.Batch) error { return g.Store.DB.Apply(b, pebble.NoSync) }); err != nil {
+	if err := g.Store.DB.Apply(b, pebble.NoSync); err != nil {
 		g.Store.Fail(err)
 	}
 	g.removed.Add(n)

@@ -13,7 +13,7 @@ import (
 // pruner removes, key by key, the versions that no snapshot at or above safe can see.
 type pruner struct {
 	gc      *Collector
-	it      versionIter
+	it      *pebble.Iterator
 	deleter *deleter
 	safe    kv.Timestamp
 	// stop is called every stopEvery versions. An error from it ends the pruning.
@@ -26,19 +26,6 @@ type pruner struct {
 	// pending holds a key's tombstone and the garbage versions below it, until it is known whether a pin or fork
 	// retains an older version. In that case the tombstone must stay to hide it.
 	pending []removal
-}
-
-// versionIter is a pebble.Iterator or a store.PointIter.
-type versionIter interface {
-	First() bool
-	Next() bool
-	SeekGE([]byte) bool
-	SeekPrefixGE([]byte) bool
-	Key() []byte
-	ValueAndErr() ([]byte, error)
-	LazyValue() pebble.LazyValue
-	Error() error
-	Close() error
 }
 
 // removal is a version that is garbage.
@@ -87,13 +74,7 @@ func (g *Collector) newPruner(opts *pebble.IterOptions, w *deleter, safe kv.Time
 	if err := g.Store.Failed(); err != nil {
 		return nil, err
 	}
-	var it versionIter
-	var err error
-	if opts.UseL6Filters {
-		it, err = g.Store.NewPointIter()
-	} else {
-		it, err = g.Store.NewIter(opts)
-	}
+	it, err := g.Store.NewIter(opts)
 	if err != nil {
 		return nil, store.Wrap("vacuum", err)
 	}
@@ -218,7 +199,7 @@ func (c *pruner) removePending(keepTombstone bool) error {
 	return nil
 }
 
-func valueLen(it versionIter) int {
+func valueLen(it *pebble.Iterator) int {
 	v := it.LazyValue()
 	return v.Len()
 }

@@ -11,7 +11,7 @@ func (r *Reader) ReadOverflow(key []byte, use func([]byte) error) (found bool, e
 	}
 	storage := storageOf(key)
 	defer func() {
-		r.countLookup(it.Iterator, storage.Owner())
+		r.countLookup(it, storage.Owner())
 		if e := it.Close(); err == nil {
 			err = store.WrapRead(storage, e)
 		}

@@ -1,6 +1,8 @@
 package mvcc
 
 import (
+	"github.com/cockroachdb/pebble/v2"
+
 	"datapunk/kv"
 	"datapunk/kv/store"
 )
@@ -9,7 +11,7 @@ import (
 // goroutine, and pins the files and memtables of that time until it is closed.
 type Probe struct {
 	reader  *Reader
-	it      *store.PointIter
+	it      *pebble.Iterator
 	bare    []byte
 	metered metered
 	storage kv.StorageID // the storage under which its reads are counted
@@ -28,12 +30,12 @@ func (r *Reader) NewProbe(key []byte) (*Probe, error) {
 func (p *Probe) Has(key []byte) (bool, error) {
 	p.bare = store.AppendBare(p.bare[:0], key)
 	found := p.it.SeekPrefixGE(p.bare)
-	p.metered.update(p.reader.Meter, p.it.Iterator)
+	p.metered.update(p.reader.Meter, p.it)
 	return found, store.WrapRead(storageOf(key), p.it.Error())
 }
 
 // Close releases the probe. Has has already returned any error.
 func (p *Probe) Close() {
-	p.reader.totals().note(p.it.Iterator, p.storage, true)
+	p.reader.totals().note(p.it, p.storage, true)
 	_ = p.it.Close()
 }

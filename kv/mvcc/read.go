@@ -47,12 +47,12 @@ type Found struct {
 	Command uint32
 }
 
-func (r *Reader) point(key []byte) (*store.PointIter, []byte, error) {
+func (r *Reader) point(key []byte) (*pebble.Iterator, []byte, error) {
 	if err := r.Store.Unreadable(); err != nil {
 		return nil, nil, err
 	}
 	bare := store.AppendBare(make([]byte, 0, len(key)+1), key)
-	it, err := r.Store.NewPointIter()
+	it, err := r.Store.NewIter(&pebble.IterOptions{UseL6Filters: true})
 	if err != nil {
 		return nil, nil, store.Wrap("open iterator", err)
 	}
@@ -66,7 +66,7 @@ func (r *Reader) Get(key []byte, vis Visibility) (f Found, err error) {
 		return f, err
 	}
 	defer func() {
-		r.countLookup(it.Iterator, storageOf(key))
+		r.countLookup(it, storageOf(key))
 		if e := it.Close(); err == nil {
 			err = store.WrapRead(storageOf(key), e)
 		}
@@ -108,7 +108,7 @@ func (r *Reader) Chain(key []byte, snap kv.Timestamp) (chain []Version, floor kv
 		return nil, 0, false, err
 	}
 	defer func() {
-		r.countLookup(it.Iterator, storageOf(key))
+		r.countLookup(it, storageOf(key))
 		if e := it.Close(); err == nil {
 			err = store.WrapRead(storageOf(key), e)
 		}
@@ -124,7 +124,7 @@ func (r *Reader) Chains(keys [][]byte, snap kv.Timestamp, found func(i int, chai
 		return err
 	}
 	defer func() {
-		r.countLookup(it.Iterator, storageOf(keys[0]))
+		r.countLookup(it, storageOf(keys[0]))
 		if e := it.Close(); err == nil {
 			err = store.WrapRead(storageOf(keys[0]), e)
 		}
@@ -146,7 +146,7 @@ func (r *Reader) Chains(keys [][]byte, snap kv.Timestamp, found func(i int, chai
 
 // chain reads a key's versions from an open iterator, down to the one that snap sees. It reuses the memory of spare and
 // its values.
-func (r *Reader) chain(spare []Version, it *store.PointIter, bare []byte, snap kv.Timestamp) ([]Version, kv.Timestamp, bool, error) {
+func (r *Reader) chain(spare []Version, it *pebble.Iterator, bare []byte, snap kv.Timestamp) ([]Version, kv.Timestamp, bool, error) {
 	chain, sure := spare[:0], true
 	for ok := it.SeekPrefixGE(bare); ok; ok = it.Next() {
 		ts, kind, versioned := store.Version(it.Key())
@@ -192,7 +192,7 @@ func (r *Reader) chain(spare []Version, it *store.PointIter, bare []byte, snap k
 // whose timestamp is at. The result is at if the key has older versions, and 0 if the chain is complete. Older versions
 // that are inherited from a parent, or kept only for a durable snapshot (pin) or a fork, do not count once the GC
 // horizon has passed at: no view reads them, and they are not garbage.
-func (r *Reader) floor(it *store.PointIter, id kv.StorageID, at kv.Timestamp) kv.Timestamp {
+func (r *Reader) floor(it *pebble.Iterator, id kv.StorageID, at kv.Timestamp) kv.Timestamp {
 	passed := at <= r.Slots.Safe()
 	if it.Next() {
 		if older, _, _ := store.Version(it.Key()); passed && r.Retention.Moments(id).Needs(older, at) {
@@ -215,8 +215,7 @@ func (r *Reader) Following(key []byte, most int, add func(key []byte, v Version,
 	if r.Retention.Inherits(storageOf(key)) {
 		return r.inheritedFollowing(key, most, add)
 	}
-	checkpoints, bare := r.Store.Checkpoints(), []byte(nil)
-	it, err := r.Store.DB.NewIter(&pebble.IterOptions{KeyTypes: pebble.IterKeyTypePointsOnly,
+	it, err := r.Store.NewIter(&pebble.IterOptions{KeyTypes: pebble.IterKeyTypePointsOnly,
 		LowerBound: store.AppendBare(nil, key), UpperBound: store.AppendBare(nil, NextStorage(key))})
 	if err != nil {
 		return 0, store.Wrap("open iterator", err)
@@ -251,7 +250,7 @@ func (r *Reader) Following(key []byte, most int, add func(key []byte, v Version,
 		} else {
 			last = append(last[:0], user...)
 		}
-		if bare = store.AppendBare(bare[:0], last); !seen || !sure || r.Store.Pending(bare, checkpoints) {
+		if !seen || !sure {
 			continue // an older version may be the visible one, which is left to a point read
 		}
 		stored, err := it.ValueAndErr()

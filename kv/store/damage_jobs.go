@@ -126,7 +126,7 @@ func (s *Store) probe(r *Run) {
 		return
 	}
 	first := meta.SmallestPoint.UserKey
-	if it, err := s.DB.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: immediateSuccessor(nil, first[:Split(first)])}); err == nil {
+	if it, err := s.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: immediateSuccessor(nil, first[:Split(first)])}); err == nil {
 		it.First()
 		_ = it.Close()
 	}

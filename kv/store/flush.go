@@ -92,7 +92,6 @@ func (s *Store) Checkpoint() error {
 	if err := s.Failed(); err != nil {
 		return err
 	}
-	s.checkpointTable(nil)
 	s.flushes.asked.Add(1)
 	defer s.flushes.asked.Add(-1)
 	return Wrap("flush", s.DB.Flush())

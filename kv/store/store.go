@@ -74,7 +74,6 @@ type Store struct {
 	log             Logger
 	volume          *volume.Volume
 	flushes         flushTracker
-	writeBack       writeBack
 	sums            sync.Mutex
 	checkpointMu    sync.RWMutex // held shared during an ingestion, and exclusively during a checkpoint
 	manifestCreated atomic.Bool  // Pebble has created a MANIFEST since the start
@@ -257,11 +256,10 @@ func (s *Store) open(o Options) error {
 			return errors.Join(fmt.Errorf("write %s: %w", formatFile, err), s.closeDB())
 		}
 	}
-	return s.redo(writeBackLimit())
+	return nil
 }
 
 func (s *Store) closeDB() error {
-	s.writeBack.checkpointMu.Lock()
 	s.fs.halt.Store(true)
 	err := s.DB.Close()
 	s.fs.stop()
