@@ -9,6 +9,7 @@ import (
 
 	"datapunk/cluster/link"
 	"datapunk/internal/platform"
+	"datapunk/server/pgwire"
 	"datapunk/server/pgwire/connection"
 )
 
@@ -40,6 +41,12 @@ func (s *service) openSessions() {
 	s.sessions = (&connection.Sessions{Engine: s.engine, Entropy: rand.Reader, IsStandby: s.IsStandby, Fenced: s.fenced,
 		SyncRules: s.sharedStore().SyncRules, StoreMemberships: s.storeMemberships}).Init()
 }
+
+// Cancel cancels a session's statement if the key is right.
+func (n *Node) Cancel(pid int32, secret uint32) { n.clients.Cancel(pid, secret) }
+
+// Terms returns the settings that apply to all connections.
+func (n *Node) Terms() pgwire.ConnSettings { return n.clients.Terms() }
 
 // Dial returns a connection to the node that speaks PostgreSQL's protocol, without a listener. It may be any role without a
 // password, since the process can read the data directory anyway.
