@@ -1,8 +1,6 @@
 package accesspath
 
 import (
-	"slices"
-
 	"datapunk/planner/clause"
 	"datapunk/planner/plan"
 	"datapunk/sql/logical"
@@ -12,8 +10,10 @@ import (
 // It returns nil if it cannot stand in for one of the items, such as a CTE reference, which must then be planned.
 func (s *Selector) EmptyResult(items []logical.FromItem) plan.Node {
 	none := &plan.Values{}
-	if slices.ContainsFunc(items, func(item logical.FromItem) bool { return !s.addEmptyColumns(item, none) }) {
-		return nil
+	for _, item := range items {
+		if !s.addEmptyColumns(item, none) {
+			return nil
+		}
 	}
 	return none
 }

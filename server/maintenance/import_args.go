@@ -1,7 +1,6 @@
 package maintenance
 
 import (
-	"slices"
 	"strings"
 
 	"datapunk/internal/pgerr"
@@ -156,8 +155,10 @@ func (a *importArgs) numbers(name string, count int, most float64) []float32 {
 		return nil
 	}
 	numbers := vector.Of[float32](list.Elems)[:list.N]
-	if slices.ContainsFunc(numbers, func(n float32) bool { return !a.within(name, float64(n), 0, most) }) {
-		return nil
+	for _, n := range numbers {
+		if !a.within(name, float64(n), 0, most) {
+			return nil
+		}
 	}
 	return numbers
 }

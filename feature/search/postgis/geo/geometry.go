@@ -151,7 +151,12 @@ func (g *Geometry) walk(yield func(*Geometry) bool) bool {
 	if !yield(g) {
 		return false
 	}
-	return sliceutil.All(g.Parts, func(p *Geometry) bool { return p.walk(yield) })
+	for _, p := range g.Parts {
+		if !p.walk(yield) {
+			return false
+		}
+	}
+	return true
 }
 
 // All yields g and its parts at any depth, in preorder.

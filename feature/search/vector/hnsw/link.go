@@ -155,7 +155,9 @@ func (l *linker) disconnect(from, to *node, level int) bool {
 
 // toNearest calls connect for the nodes of a list, nearest to n first, until it adds an edge.
 func (l *linker) toNearest(n *node, list []*node, connect func(*node) bool) {
-	if slices.ContainsFunc(l.byDistance(n, list), func(c candidate) bool { return connect(c.Item) }) {
-		return
+	for _, c := range l.byDistance(n, list) {
+		if connect(c.Item) {
+			return
+		}
 	}
 }
