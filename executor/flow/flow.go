@@ -389,7 +389,7 @@ func (s *ProjectSet) evaluate(rows *vector.Batch, from, to int) error {
 	for i := from; i < to; i++ {
 		v, err := s.exprs[i].Run(rows, sel)
 		if err != nil {
-return vector.WithoutRow(err)
+			return vector.WithoutRow(err)
 		}
 		s.out.Cols[i] = v
 	}

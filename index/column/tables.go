@@ -127,8 +127,8 @@ func (t *Tables) ToScan(rows kv.StorageID, snapshot kv.Timestamp) *Table {
 
 // Load reads the Directory of a store that has just been opened.
 func (t *Tables) Load(ctx context.Context, db kv.DB) error {
-txn, end := kv.Begin(db, kv.TxnOptions{})
-defer end()
+	txn, end := kv.Begin(db, kv.TxnOptions{})
+	defer end()
 	scan := txn.LatestScan(Directory.Span(), kv.ScanOptions{Versions: true})
 	defer scan.Close()
 	var batch kv.Batch

@@ -39,9 +39,9 @@ func (s *Simplifier) reduceNotNull(conds []expr.Expr, items []logical.FromItem) 
 	out := conds
 	for i, c := range conds {
 		asks := expr.Contains(c, func(e expr.Expr) bool {
-n, ok := e.(*expr.IsNull)
-return ok && !n.Row && is(n.Arg)
-})
+			n, ok := e.(*expr.IsNull)
+			return ok && !n.Row && is(n.Arg)
+		})
 		if !asks || !logical.EffectsOf(c).Restrictable() { // a constant would hide the other operands of AND and OR
 			continue
 		}

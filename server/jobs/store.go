@@ -88,8 +88,8 @@ func (w write) in(ctx context.Context, txn kv.Txn) error {
 }
 
 func (s store) commit(ctx context.Context, writes []write) error {
-txn, end := kv.Begin(s.db, kv.TxnOptions{})
-defer end()
+	txn, end := kv.Begin(s.db, kv.TxnOptions{})
+	defer end()
 	for _, w := range writes {
 		if err := w.in(ctx, txn); err != nil {
 			return err
@@ -138,8 +138,8 @@ func (s store) remove(ctx context.Context, jobs map[ext.JobKey]*state) error {
 
 // scan calls fn for the keys with a prefix, which it cuts off.
 func (s store) scan(ctx context.Context, prefix []byte, fn func(rest, value []byte) error) error {
-txn, end := kv.Begin(s.db, kv.TxnOptions{ReadOnly: true})
-defer end()
+	txn, end := kv.Begin(s.db, kv.TxnOptions{ReadOnly: true})
+	defer end()
 	view, err := txn.View(ctx)
 	if err != nil {
 		return err

@@ -160,8 +160,8 @@ func (e *Node) inStore(ctx context.Context, group kv.GroupID, fn func(context.Co
 
 // readTable calls fn with a view of a store, and a descriptor that is at least as new. It takes no lock.
 func (e *Node) readTable(ctx context.Context, db kv.DB, database, oid types.OID, fn func(kv.Txn, kv.View, *table.Table) error) error {
-txn, end := kv.Begin(db, kv.TxnOptions{ReadOnly: true})
-defer end()
+	txn, end := kv.Begin(db, kv.TxnOptions{ReadOnly: true})
+	defer end()
 	view, err := txn.View(ctx)
 	if err != nil {
 		return err

@@ -20,8 +20,8 @@ func (e *Node) Unmerged(ctx context.Context, database types.OID) (list []*desc.R
 	if err != nil || e.Follows() || snapshot.Count(desc.ClassAccessMethod) == 0 {
 		return nil
 	}
-txn, end := kv.Begin(e.DB, kv.TxnOptions{ReadOnly: true})
-defer end()
+	txn, end := kv.Begin(e.DB, kv.TxnOptions{ReadOnly: true})
+	defer end()
 	for o := range snapshot.All(desc.ClassRelation) {
 		r := o.(*desc.Relation)
 		if !mergeable(r) || r.Persistence == desc.Temp || e.Now() < e.Tables.Rows.RetryAt(r.Storage) {

@@ -56,8 +56,8 @@ func deleteRecord(ctx context.Context, txn kv.Txn, r record) error {
 
 // commitSeparately runs write in an autonomous transaction.
 func (e *Node) commitSeparately(ctx context.Context, write func(context.Context, kv.Txn) error) error {
-txn, end := kv.Begin(e.DB, kv.TxnOptions{})
-defer end()
+	txn, end := kv.Begin(e.DB, kv.TxnOptions{})
+	defer end()
 	if err := write(ctx, txn); err != nil {
 		return err
 	}
@@ -89,8 +89,8 @@ func interrupted[T any, R interface {
 	*T
 	record
 }](ctx context.Context, e *Node) (list []R, err error) {
-txn, end := kv.Begin(e.DB, kv.TxnOptions{ReadOnly: true})
-defer end()
+	txn, end := kv.Begin(e.DB, kv.TxnOptions{ReadOnly: true})
+	defer end()
 	err = (&backfill.Runner{Context: ctx}).ForEach(txn.LatestScan(store.BuildStorage.Span(), kv.ScanOptions{}), func(key, value []byte) error {
 		r := R(new(T))
 		if len(key) != len(r.key()) {

@@ -448,8 +448,8 @@ func (e *Node) dropUnwanted(ctx context.Context, group kv.GroupID, db kv.DB, tab
 
 // dropSegments drops the segments t of a table, or what was kept for them once they are gone.
 func dropSegments(ctx context.Context, db kv.DB, tables *column.Tables, rows kv.StorageID, t *column.Table, wait kv.Wait) error {
-txn, end := kv.Begin(db, kv.TxnOptions{Local: true})
-defer end()
+	txn, end := kv.Begin(db, kv.TxnOptions{Local: true})
+	defer end()
 	key := column.Key(rows)
 	if err := txn.LockRow(ctx, key, kv.Exclusive, wait); err != nil {
 		return err // they are being built

@@ -52,7 +52,7 @@ func (b *Binder) StorePolicy(rel *desc.Relation, p *desc.Policy, using, check *p
 			return err
 		}
 		*x.text = text
-			p.Depends = sliceutil.AppendUnique(p.Depends, needs...)
+		p.Depends = sliceutil.AppendUnique(p.Depends, needs...)
 	}
 	return nil
 }

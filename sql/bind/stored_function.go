@@ -78,7 +78,7 @@ func (b *Binder) StoreFunctionBody(f *desc.Function, node *pg.Node) error {
 			return err
 		}
 		f.Body = append(f.Body, text)
-			f.Depends = sliceutil.AppendUnique(f.Depends, needs...)
+		f.Depends = sliceutil.AppendUnique(f.Depends, needs...)
 	}
 	return nil
 }

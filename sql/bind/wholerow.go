@@ -73,8 +73,8 @@ func (co *coercer) rowByName(row *expr.Row, target *types.Type, form expr.Form) 
 
 // HasWholeRow reports whether an expression contains a whole-row reference.
 func HasWholeRow(e expr.Expr) bool {
-return expr.Contains(e, func(e expr.Expr) bool {
-r, ok := e.(*expr.Row)
-return ok && r.Whole
-})
+	return expr.Contains(e, func(e expr.Expr) bool {
+		r, ok := e.(*expr.Row)
+		return ok && r.Whole
+	})
 }

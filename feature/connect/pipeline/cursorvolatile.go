@@ -105,11 +105,11 @@ func (v volatility) varies(e expr.Expr) (found bool) {
 }
 
 func readsRow(e expr.Expr) bool {
-return expr.Contains(e, func(e expr.Expr) bool {
-switch e.(type) {
-case *expr.Column, *expr.Subquery, *expr.Aggregate, *expr.Window:
-return true
-}
-return false
-})
+	return expr.Contains(e, func(e expr.Expr) bool {
+		switch e.(type) {
+		case *expr.Column, *expr.Subquery, *expr.Aggregate, *expr.Window:
+			return true
+		}
+		return false
+	})
 }

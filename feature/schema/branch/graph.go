@@ -137,7 +137,7 @@ func (g graph) prune(limit int) (removed []*commit) {
 			} else if !keep[hash] {
 				replacements, lostFirst = c.Parents, lostFirst || i == 0 && (c.Orphan || len(c.Parents) == 0)
 			}
-				kept = sliceutil.AppendUnique(kept, replacements...)
+			kept = sliceutil.AppendUnique(kept, replacements...)
 		}
 		return kept, lostFirst
 	}

@@ -136,7 +136,7 @@ func (f finding) evidence(sampled int) string {
 func suggestion(s catalog.Snapshot, r *desc.Relation, number int, category string) any {
 	l := label.PropertiesOf(s, columnID(r, number))
 	before := len(l["tags"])
-		l["tags"] = sliceutil.AppendUnique(l["tags"], "pii", category)
+	l["tags"] = sliceutil.AppendUnique(l["tags"], "pii", category)
 	if len(l["tags"]) == before {
 		return nil
 	}

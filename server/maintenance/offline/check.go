@@ -183,8 +183,8 @@ func ownedStorages(db kv.DB, engine *session.Engine) (map[kv.StorageID]string, e
 
 // strays finds storages that no object has and no commit or branch retains, by a seek to the end of each.
 func strays(ctx context.Context, db *txn.DB, known map[kv.StorageID]string, report func(format string, args ...any)) error {
-t, end := kv.Begin(db, kv.TxnOptions{ReadOnly: true})
-defer end()
+	t, end := kv.Begin(db, kv.TxnOptions{ReadOnly: true})
+	defer end()
 	for next := kv.FirstStorage; next != 0; {
 		if _, ok := known[next]; ok { // if it is compressed, it may be damaged, and a scan would end with it
 			next++

@@ -17,8 +17,8 @@ import (
 
 // Bootstrap makes the databases and roles of a new node, as initdb does.
 func Bootstrap(ctx context.Context, db kv.DB, catalog *store.Store, locale desc.Database) error {
-t, end := kv.Begin(db, kv.TxnOptions{})
-defer end()
+	t, end := kv.Begin(db, kv.TxnOptions{})
+	defer end()
 	template := []desc.Grant{{Grantor: desc.Superuser, Privileges: desc.Connect},
 		{Grantee: desc.Superuser, Grantor: desc.Superuser, Privileges: desc.Create | desc.Temporary | desc.Connect}}
 	database := func(oid types.OID, name string) *desc.Database {

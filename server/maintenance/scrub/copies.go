@@ -142,8 +142,8 @@ func (c dataCopy) inputs() []kv.StorageID {
 
 // changedSince reports whether the inputs of a copy have changed after a snapshot, and returns the present one.
 func (s *Scrubber) changedSince(ctx context.Context, c dataCopy, since kv.Timestamp) (changed bool, now kv.Timestamp, _ error) {
-txn, end := kv.Begin(s.Node.DB, kv.TxnOptions{ReadOnly: true})
-defer end()
+	txn, end := kv.Begin(s.Node.DB, kv.TxnOptions{ReadOnly: true})
+	defer end()
 	view, err := txn.View(ctx)
 	if err != nil {
 		return false, 0, err

@@ -57,8 +57,8 @@ func Open(ctx context.Context, h Host) (*Scrubber, error) {
 
 // load reads the record, or begins one.
 func (s *Scrubber) load(ctx context.Context) error {
-txn, end := kv.Begin(s.Node.DB, kv.TxnOptions{ReadOnly: true})
-defer end()
+	txn, end := kv.Begin(s.Node.DB, kv.TxnOptions{ReadOnly: true})
+	defer end()
 	if stored, err := txn.Latest(ctx, recordKey()); err == nil && json.Unmarshal(stored.Value, &s.record) == nil && s.record.Verified != nil {
 		return nil
 	}
@@ -92,8 +92,8 @@ func (s *Scrubber) save(ctx context.Context) {
 	if !s.dirty {
 		return
 	}
-txn, end := kv.Begin(s.Node.DB, kv.TxnOptions{Local: true})
-defer end()
+	txn, end := kv.Begin(s.Node.DB, kv.TxnOptions{Local: true})
+	defer end()
 	value, err := json.Marshal(s.record)
 	if err == nil {
 		err = txn.Put(recordKey(), value)

@@ -57,8 +57,8 @@ func (e *Node) CommonRows(ctx context.Context, snapshot catalog.Snapshot, rel *d
 }
 
 func (e *Node) readKeyed(ctx context.Context, t *table.Table, common *stat.Column) *keyedRows {
-txn, end := kv.Begin(e.DB, kv.TxnOptions{ReadOnly: true})
-defer end()
+	txn, end := kv.Begin(e.DB, kv.TxnOptions{ReadOnly: true})
+	defer end()
 	view, err := txn.View(ctx)
 	if err != nil {
 		return nil

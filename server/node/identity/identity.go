@@ -132,8 +132,8 @@ const LastBackup Cell[time.Time] = "last backup"
 func cellKey(name string) []byte { return append(kv.StoragePrefix(nil, store.CellStorage), name...) }
 
 func readCell(db kv.DB, key []byte) ([]byte, error) {
-txn, end := kv.Begin(db, kv.TxnOptions{ReadOnly: true})
-defer end()
+	txn, end := kv.Begin(db, kv.TxnOptions{ReadOnly: true})
+	defer end()
 	cell, err := txn.ReadCell(key)
 	return cell.Value, err
 }
@@ -156,8 +156,8 @@ func (c Cell[T]) Load(db kv.DB) (value T, err error) {
 
 // Update changes the value atomically, and returns when the change is durable.
 func (c Cell[T]) Update(ctx context.Context, db kv.DB, change func(*T) error) error {
-txn, end := kv.Begin(db, kv.TxnOptions{})
-defer end()
+	txn, end := kv.Begin(db, kv.TxnOptions{})
+	defer end()
 	err := txn.UpdateCell(ctx, cellKey(string(c)), func(old kv.Cell) (kv.Cell, error) {
 		value, err := c.decode(old.Value)
 		if err == nil {

@@ -90,8 +90,8 @@ func (e *Orphans) Drop(ctx context.Context) error {
 }
 
 func (e *Orphans) dropOrphan(ctx context.Context, o orphan) error {
-txn, end := kv.Begin(e.db, kv.TxnOptions{})
-defer end()
+	txn, end := kv.Begin(e.db, kv.TxnOptions{})
+	defer end()
 	if err := ddl.DropSchema(ctx, e.store, o.database, txn, o.schema.ID()); err != nil {
 		return err
 	}

@@ -50,7 +50,7 @@ func (s *Shared) Apply(c Change) {
 	for _, name := range c.Remove {
 		delete(s.Values, name)
 	}
-maps.Copy(s.Values, c.Set)
+	maps.Copy(s.Values, c.Set)
 }
 
 // undoneBy reports whether a change would add or remove a line that its edit has not touched.

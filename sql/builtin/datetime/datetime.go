@@ -37,7 +37,6 @@ func Table() function.Table {
 	return t
 }
 
-
 // style is the session's.
 func style(c *function.Call) *datetime.Style {
 	if c.Env.Format == nil {

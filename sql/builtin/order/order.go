@@ -134,7 +134,6 @@ func fields(c *function.Call, t *types.Type, b []byte) (record.Operand, error) {
 	return record.DecodeOperand(t, b, func(oid types.OID) *types.Type { return c.Env.TypeByOID(oid) })
 }
 
-
 // compareRecords orders records field by field, with nulls last. Their fields must have the same types. need names the
 // operation that those types must support.
 func compareRecords(c *function.Call, need string, a, b []byte) (int, error) {

@@ -13,7 +13,6 @@ import (
 	"datapunk/types/vector"
 )
 
-
 // typeName is format_type: a user's type that is not visible gets its schema.
 func typeName(c *function.Call, oid types.OID, mod int32, given bool) string {
 	if oid == 0 {

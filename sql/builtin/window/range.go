@@ -133,7 +133,6 @@ func inRangeTimestamp(zone func(*function.Call) *datetime.Zone) func(c *function
 	}
 }
 
-
 func noZone(*function.Call) *datetime.Zone { return nil }
 
 // ranges adds the in_range functions.
