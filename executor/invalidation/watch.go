@@ -24,8 +24,7 @@ type Watch struct {
 
 // Storages returns the field of a watch that starts now.
 func (l Log) Storages(c catalog.Snapshot) string {
-	var set partition.Ranges
-	set = sliceutil.Map(l.Inputs(c), storageOf)
+	var set partition.Ranges = sliceutil.Map(l.Inputs(c), storageOf)
 	return set.Union().String()
 }
 

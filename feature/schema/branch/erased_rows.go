@@ -248,8 +248,7 @@ func (e *erasedRows) leads(g *subjectGroup, rel *desc.Relation, r row, seen map[
 	})
 	direct := slices.ContainsFunc(keys, func(k desc.ForeignKey) bool { return target(k) == g.table.OID })
 	for _, k := range keys {
-		var key row
-		key = sliceutil.Map(k.Columns, func(number int16) cell { return r[number-1] })
+		var key row = sliceutil.Map(k.Columns, func(number int16) cell { return r[number-1] })
 		step := fmt.Sprint(k.Target, k.Keys, key)
 		if seen[step] || direct && target(k) != g.table.OID {
 			continue

@@ -129,8 +129,7 @@ type shadowing struct {
 
 // shadow gives some columns of a table shadow columns. up reads the columns as they are now, and down as they are afterwards.
 func (p *planner) shadow(t *table, changes ...shadowing) {
-	var before columnList
-	before = sliceutil.Map(t.columns, func(c namedColumn) namedColumn { return namedColumn{c.name, new(*c.column)} })
+	var before columnList = sliceutil.Map(t.columns, func(c namedColumn) namedColumn { return namedColumn{c.name, new(*c.column)} })
 	var downs []func()
 	for _, change := range changes {
 		c, same := p.column(t.columns, change.name), quote(change.name)

@@ -124,8 +124,7 @@ func (m *matcher) bound(e *cypher.Element, kind Kind) (Variable, bool) {
 }
 
 func labelList(labels []string) string {
-	var names agtype.List
-	names = sliceutil.Map(labels, func(l string) any { return l })
+	var names agtype.List = sliceutil.Map(labels, func(l string) any { return l })
 	return constant(names)
 }
 
