@@ -42,7 +42,7 @@ bench-rows: build ## rows with large values, four GIN indexes or uuid keys, on P
 bench-pages: build ## an application's pages and counts over 300,000 rows with uuid keys, against PostgreSQL 18: ratios (needs micromamba)
 	@bench/pages.sh
 
-bench-sysbench: build ## sysbench's load, writes in memory, and five minutes of writes on twice the memory, against PostgreSQL 18: ratios (needs micromamba)
+bench-sysbench: build ## sysbench's load, writes in memory, and minutes of writes on twice the memory, against PostgreSQL 18: ratios (needs micromamba)
 	@bench/sysbench.sh
 
 bench-locales: build ## en_US.UTF-8: sorts and index builds against PostgreSQL 18; equality, grouping and TPC-H against the locale C (needs micromamba)

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Bulk changes against PostgreSQL 18. On ROWS (300000) rows of 500 bytes with random uuid keys and five indexes: deleting 5 % with cascades to
 # two tables, ADD PRIMARY KEY (before the other indexes, as in a dump, and after them), and CREATE INDEX. On EVENTS (1000000) short rows: deleting
-# every second one, and the VACUUM after it. Each figure is the mean of ROUNDS (2); PARTS (keys cascade delete) selects.
+# every second one, and the VACUUM after it. Each figure is the median of ROUNDS (2); PARTS (keys cascade delete) selects.
 # The CPU time is the server's until it is idle again, so it includes deferred work: for PostgreSQL, a VACUUM of what the cascade has left.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -92,13 +92,14 @@ for _ in $(seq "${ROUNDS:-2}"); do
 done >"$dir/times"
 
 printf '%-22s %14s %12s %7s %18s\n' step 'PostgreSQL ms' 'Datapunk ms' speed 'ms CPU until idle'
-awk -v rounds="${ROUNDS:-2}" '
-  function add(step) { if (!(step in seen)) order[++steps] = step; seen[step]; ms[$1, step] += $3 / rounds; cpu[$1, step] += $4 / rounds }
-  { add($2) }
-  $2 == "vacuum" || $2 == "delete-half" { add("both-delete-and-vacuum") }
+awk "$median"'
+  function add(step, time, used) { if (!(step in seen)) order[++steps] = step; seen[step]; ms[$1, step] = ms[$1, step] " " time; cpu[$1, step] = cpu[$1, step] " " used }
+  { add($2, $3, $4) }
+  $2 == "vacuum" { add("both-delete-and-vacuum", last_ms + $3, last_cpu + $4) }
+  { last_ms = $3; last_cpu = $4 }
   END {
     for (i = 1; i <= steps; i++) {
-      s = order[i]; a = ms["PostgreSQL", s]; b = ms["Datapunk", s]
-      printf "%-22s %14.0f %12.0f %6.2fx %10.0f : %.0f\n", s, a, b, a / b, cpu["PostgreSQL", s], cpu["Datapunk", s]
+      s = order[i]; a = median(ms["PostgreSQL", s]); b = median(ms["Datapunk", s])
+      printf "%-22s %14.0f %12.0f %6.2fx %10.0f : %.0f\n", s, a, b, a / b, median(cpu["PostgreSQL", s]), median(cpu["Datapunk", s])
     }
   }' "$dir/times"

@@ -50,7 +50,7 @@ load() {
   for t in region nation part supplier partsupp customer orders lineitem; do psql -q -c "\\copy $t from '$rows/$t.tsv'"; done
   pgbench -qi -s 10 2>/dev/null
   psql -q -c 'create database tpcc' -c 'vacuum analyze'
-  psql -q -d tpcc -f bench/tpcc/schema.sql
+  psql -q -d tpcc -f bench/tpcc/schema.sql -f bench/tpcc/procedures.sql
   tpcc load
   psql -q -d tpcc -f bench/tpcc/foreign.sql -c 'vacuum analyze'
 }
@@ -64,6 +64,7 @@ profile planning planning
 psql -q -f bench/tpch/derived.sql -c 'vacuum analyze accounts, payments'
 profile operators repeat -f bench/tpch/operators.sql
 profile tpcc tpcc -time "${seconds}s" -seed 1 run
+profile procedures tpcc -time "${seconds}s" -seed 2 -procedures run
 psql -q -v jobs=100000 -f bench/transactional/dequeue/schema.sql -f bench/transactional/loops.sql
 profile queues pgbench -n -M prepared -c 4 -T "$seconds" --file=bench/transactional/dequeue/{advisory,mutex,composite,scheduler}.sql
 profile loops pgbench -n -T "$seconds" -f - <<<'SELECT over_rows(), branches(), fetches(), lookups(), arithmetic(), calls(), triggers()'

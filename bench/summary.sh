@@ -38,7 +38,8 @@ rows() {
   run oltp SECONDS_EACH=3 CLIENTS='1 8' MODES='simple prepared' SCRIPTS='select-only simple-update tpcb-like' bench/oltp.sh
   for script in select-only simple-update tpcb-like; do row "pgbench, $script" PostgreSQL "^$script"; done
   run tpcc SECONDS_EACH=5 bench/tpcc.sh
-  row 'TPC-C, two warehouses' PostgreSQL '^[0-9]'
+  row 'TPC-C, two warehouses' PostgreSQL ^statements
+  row 'TPC-C as stored procedures' PostgreSQL ^procedures
   run dequeue bench/transactional/dequeue.sh
   row 'four kinds of job queue' PostgreSQL ^queue-
   run loops bench/transactional/loops.sh
@@ -70,7 +71,7 @@ rows() {
   row 'sysbench, writes in memory' PostgreSQL '^small-write '
   row 'sysbench, updates of an indexed column' PostgreSQL '^small-update '
   row 'sysbench, point reads' PostgreSQL '^small-select '
-  row 'sysbench, five minutes of writes on twice the memory' PostgreSQL '^large-write '
+  row 'sysbench, minutes of writes on twice the memory' PostgreSQL '^large-write '
   row 'sysbench, the 99th percentile of those writes' PostgreSQL '^large-write-p99 '
   row 'sysbench, the worst second of those writes' PostgreSQL '^large-write-worst '
   row 'sysbench, reads after those writes' PostgreSQL '^large-read '

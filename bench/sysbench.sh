@@ -3,7 +3,7 @@
 # are both MEMORY_MB (512); both also use the page cache. PARTS ("small large") selects:
 #   small  loads 400,000 rows, which fit the budget, and runs oltp_write_only, oltp_update_index and oltp_point_select
 #          ROUNDS (2) times for SECONDS_EACH (5) on each server in turn.
-#   large  loads twice the budget, runs oltp_write_only for SECONDS_LONG (300), and then oltp_read_only for SECONDS_READS (15).
+#   large  loads twice the budget, runs oltp_write_only ROUNDS times for SECONDS_LONG (120) on each server in turn, and then oltp_read_only for SECONDS_READS (15).
 #          It also compares the 99th percentile of the writes' latency, and the transactions of their worst second.
 # KEYS (uniform) is the distribution of the keys. A ratio above 1 means that Datapunk is better.
 # The servers listen at PORT (5491) and the next port.
@@ -26,12 +26,12 @@ run() {
 # record PORT NAME VALUE [CPU] adds a result, with the server's microseconds of CPU time for each transaction or row.
 record() { echo "$*" >>"$dir/results"; }
 
-# report NAME [lower] prints the means of the results with that name. With "lower", the smaller one is better.
+# report NAME [lower] prints the medians of the results with that name. With "lower", the smaller one is better.
 report() {
-  awk -v name="$1" -v lower="${2:-}" -v a="$pg_port" -v b="$dp_port" '
-    $2 == name { n[$1]++; value[$1] += $3; us[$1] += $4 }
+  awk -v name="$1" -v lower="${2:-}" -v a="$pg_port" -v b="$dp_port" "$median"'
+    $2 == name { n[$1]++; values[$1] = values[$1] " " $3; us[$1] += $4 }
     END {
-      x = value[a] / n[a]; y = value[b] / n[b]
+      x = median(values[a]); y = median(values[b])
       if (lower) printf "%-16s %10.2f %10.2f %6.2f×", name, x, y, x / y
       else printf "%-16s %10.0f %10.0f %6.2f×", name, x, y, (y > 0 ? y : 1) / (x > 0 ? x : 1)
       print (us[a] ? sprintf(" %6.0f : %.0f", us[a] / n[a], us[b] / n[b]) : "")
@@ -76,12 +76,14 @@ small() {
 
 large() {
   rows=$((2 * memory * 1024 * 1024 / row_bytes / tables))
-  for port in "$pg_port" "$dp_port"; do
-    load "$port" large-load
-    workload "$port" large-write oltp_write_only "${SECONDS_LONG:-300}"
-    workload "$port" large-read oltp_read_only "${SECONDS_READS:-15}"
-    run "$port" oltp_write_only cleanup # so that its background work does not disturb the other server
-    settle "$port"
+  for port in "$pg_port" "$dp_port"; do load "$port" large-load; done
+  for round in $(seq "${ROUNDS:-2}"); do
+    for port in "$pg_port" "$dp_port"; do
+      workload "$port" large-write oltp_write_only "${SECONDS_LONG:-120}"
+      [ "$round" != "${ROUNDS:-2}" ] || workload "$port" large-read oltp_read_only "${SECONDS_READS:-15}"
+      sql "$port" -c CHECKPOINT # so that its background work does not disturb the other server
+      settle "$port"
+    done
   done
   report large-load
   report large-write

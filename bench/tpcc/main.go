@@ -22,6 +22,7 @@ var (
 	threads    = flag.Int("threads", 8, "clients")
 	lasting    = flag.Duration("time", 30*time.Second, "how long to run")
 	seed       = flag.Uint64("seed", 1, "of the transactions")
+	procedures = flag.Bool("procedures", false, "call the functions of procedures.sql")
 	verbose    = flag.Bool("v", false, "print each kind of transaction")
 )
 
@@ -96,7 +97,7 @@ func work(ctx context.Context, url string, client int, until time.Time) (tally, 
 	terminal := &terminal{newRandom(*seed, uint64(client)), client%*warehouses + 1, *warehouses}
 	for time.Now().Before(until) {
 		k, start := terminal.choose(), time.Now()
-		err := pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error { return mix[k].run(terminal, ctx, tx) })
+		err := terminal.perform(ctx, conn, mix[k])
 		var refused *pgconn.PgError
 		switch {
 		case errors.As(err, &refused) && refused.Code == "40P01":

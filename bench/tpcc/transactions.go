@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/internal/sliceutil"
 )
@@ -21,17 +22,31 @@ type terminal struct {
 }
 
 type transaction struct {
-	name   string
-	weight int // percent of the mix (5.2.3)
-	run    func(t *terminal, ctx context.Context, tx pgx.Tx) error
+	name      string // also that of its function in procedures.sql
+	weight    int    // percent of the mix (5.2.3)
+	run       func(t *terminal, ctx context.Context, tx pgx.Tx) error
+	arguments func(t *terminal) []any
 }
 
 var mix = []transaction{
-	{"new order", 45, (*terminal).newOrder},
-	{"payment", 43, (*terminal).payment},
-	{"order status", 4, (*terminal).orderStatus},
-	{"delivery", 4, (*terminal).delivery},
-	{"stock level", 4, (*terminal).stockLevel},
+	{"new_order", 45, (*terminal).newOrder, (*terminal).newOrderArguments},
+	{"payment", 43, (*terminal).payment, (*terminal).paymentArguments},
+	{"order_status", 4, (*terminal).orderStatus, (*terminal).orderStatusArguments},
+	{"delivery", 4, (*terminal).delivery, (*terminal).deliveryArguments},
+	{"stock_level", 4, (*terminal).stockLevel, (*terminal).stockLevelArguments},
+}
+
+// perform runs one transaction, as single statements or as a call of its function.
+func (t *terminal) perform(ctx context.Context, conn *pgx.Conn, m transaction) error {
+	if !*procedures {
+		return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error { return m.run(t, ctx, tx) })
+	}
+	args := m.arguments(t)
+	_, err := conn.Exec(ctx, "SELECT * FROM "+m.name+"("+list(len(args), 1, 0, "")+")", args...)
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "P0002" && m.name == "new_order" && slices.Contains(args[3].([]int), items+1) {
+		return errUnused
+	}
+	return err
 }
 
 func (t *terminal) choose() int {
@@ -53,10 +68,9 @@ type line struct {
 	info                   string
 }
 
-// newOrder enters an order of five to fifteen lines (2.4).
-func (t *terminal) newOrder(ctx context.Context, tx pgx.Tx) error {
-	district, customer := t.between(1, districts), t.customer()
-	lines, local := make([]line, t.between(5, 15)), 1
+// drawLines draws the five to fifteen lines of an order. local is 1 if the home warehouse supplies them all.
+func (t *terminal) drawLines() (lines []line, local int) {
+	lines, local = make([]line, t.between(5, 15)), 1
 	for i := range lines {
 		lines[i] = line{item: t.item(), supply: t.warehouse, quantity: t.between(1, 10)}
 		if t.percent(1) {
@@ -68,6 +82,13 @@ func (t *terminal) newOrder(ctx context.Context, tx pgx.Tx) error {
 	if t.percent(1) {
 		lines[len(lines)-1].item = items + 1
 	}
+	return lines, local
+}
+
+// newOrder enters an order (2.4).
+func (t *terminal) newOrder(ctx context.Context, tx pgx.Tx) error {
+	district, customer := t.between(1, districts), t.customer()
+	lines, local := t.drawLines()
 	var discount, warehouseTax, districtTax float64
 	var last, credit string
 	if err := tx.QueryRow(ctx, "SELECT c_discount, c_last, c_credit, w_tax FROM customer JOIN warehouse ON w_id = c_w_id WHERE w_id = $1 AND c_d_id = $2 AND c_id = $3",
@@ -166,13 +187,18 @@ func (t *terminal) take(ctx context.Context, tx pgx.Tx, district int, lines []li
 	return nil
 }
 
-// payment books what a customer pays, one in seven at another warehouse (2.5).
-func (t *terminal) payment(ctx context.Context, tx pgx.Tx) error {
-	district, amount := t.between(1, districts), float64(t.between(100, 500000))/100
-	from, fromDistrict := t.warehouse, district
+// drawPayment draws a payment. One in seven is by a customer of another warehouse.
+func (t *terminal) drawPayment() (district, from, fromDistrict int, amount float64) {
+	district, amount = t.between(1, districts), float64(t.between(100, 500000))/100
 	if t.percent(15) {
-		from, fromDistrict = t.other(), t.between(1, districts)
+		return district, t.other(), t.between(1, districts), amount
 	}
+	return district, t.warehouse, district, amount
+}
+
+// payment books what a customer pays (2.5).
+func (t *terminal) payment(ctx context.Context, tx pgx.Tx) error {
+	district, from, fromDistrict, amount := t.drawPayment()
 	var name, districtName string
 	var street [2]string
 	var city, state, zip string
@@ -206,13 +232,21 @@ WHERE c_w_id = $1 AND c_d_id = $2 AND c_id = $3 RETURNING c_credit`, from, fromD
 	return err
 }
 
-// find draws a customer: of five, three are known by their last name, of whom the one in the middle is meant.
-func (t *terminal) find(ctx context.Context, tx pgx.Tx, warehouse, district int) (int, error) {
+// drawCustomer draws a customer's id or, three times in five, a last name.
+func (t *terminal) drawCustomer() (id int, name string) {
 	if !t.percent(60) {
-		return t.customer(), nil
+		return t.customer(), ""
 	}
-	rows, err := tx.Query(ctx, "SELECT c_id FROM customer WHERE c_w_id = $1 AND c_d_id = $2 AND c_last = $3 ORDER BY c_first",
-		warehouse, district, lastName(t.uneven(255, runNameC, 0, 999)))
+	return 0, lastName(t.uneven(255, runNameC, 0, 999))
+}
+
+// find draws a customer. Of those with the same last name, it returns the one in the middle.
+func (t *terminal) find(ctx context.Context, tx pgx.Tx, warehouse, district int) (int, error) {
+	id, name := t.drawCustomer()
+	if name == "" {
+		return id, nil
+	}
+	rows, err := tx.Query(ctx, "SELECT c_id FROM customer WHERE c_w_id = $1 AND c_d_id = $2 AND c_last = $3 ORDER BY c_first", warehouse, district, name)
 	if err != nil {
 		return 0, err
 	}

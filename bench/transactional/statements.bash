@@ -14,9 +14,9 @@ timed() {
 
 # report NAME prints a row of the table from such lines.
 report() {
-  awk -v name="$1" -v a="$pg_port" -v b="$dp_port" '
-    { n[$1] += $2; s[$1] += $2 / $3; us[$1] += $4 * 10000 }
-    END { x = n[a] / s[a]; y = n[b] / s[b]; printf "%-16s %10.2f %10.2f %6.2f× %6.0f : %.0f\n", name, x, y, y / x, us[a] / n[a], us[b] / n[b] }'
+  awk -v name="$1" -v a="$pg_port" -v b="$dp_port" "$median"'
+    { n[$1] += $2; rates[$1] = rates[$1] " " $3; us[$1] += $4 * 10000 }
+    END { x = median(rates[a]); y = median(rates[b]); printf "%-16s %10.2f %10.2f %6.2f× %6.0f : %.0f\n", name, x, y, y / x, us[a] / n[a], us[b] / n[b] }'
 }
 
 # statement NAME COUNT SQL [PREPARATION] prints a row, and fails if the answers differ. The preparation is a function of the port,
