@@ -131,6 +131,7 @@ const (
 	SegmentReuse
 	NarrowDelete
 	KeyAsIndex
+	SpanRewrite
 	TypedLiterals
 
 	// Caches.
@@ -269,6 +270,7 @@ var names = [count]string{
 	SegmentReuse:             "segment-reuse",
 	NarrowDelete:             "narrow-delete",
 	KeyAsIndex:               "key-as-index",
+	SpanRewrite:              "span-rewrite",
 	TypedLiterals:            "typed-literals",
 	AutoParameterization:     "auto-parameterization",
 	AdaptiveParameterization: "adaptive-parameterization",

@@ -229,6 +229,7 @@ const (
 	MinLoadRangeBytes     = normal*(8<<20) + small*16369  // a file of a load has a quarter of the bytes before it, within these bounds,
 	MaxLoadRangeBytes     = normal*(64<<20) + small*65519 // so that the last one, which is written alone, is a small part
 	SortIndexBytes        = normal*(256<<10) + small*503  // the distance between entries in the sparse index of a load's sort file
+	RewriteWindowBytes    = normal*(256<<10) + small*509  // garbage collection judges by so many bytes whether to rewrite a span
 	MinSpilledFileKeys    = normal*(1<<13) + small*211    // the keys that are worth an sstable of their own, which costs a sync
 	MinWriteRadixSort     = normal*24 + small*3           // more buffered writes are sorted by radix sort
 	UniquenessProbeMisses = normal*16 + small*3           // the absent keys in a row after which an iterator stays open

@@ -183,7 +183,7 @@ func (p *sequencer) apply(b *pebble.Batch, sync bool) error {
 	if sync {
 		err = p.Store.ApplyNoSyncWait(b, pebble.Sync)
 	} else {
-		err = p.Store.DB.Apply(b, pebble.NoSync)
+		err = p.Store.Apply(b, pebble.NoSync)
 		p.asyncDirty.Store(true)
 	}
 	if err != nil {

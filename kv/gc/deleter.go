@@ -104,7 +104,7 @@ func (g *Collector) applyDeletions(b *pebble.Batch) error {
 		return nil
 	}
 	n := int64(b.Count())
-	if err := g.Store.DB.Apply(b, pebble.NoSync); err != nil {
+	if err := g.Store.Apply(b, pebble.NoSync); err != nil {
 		g.Store.Fail(err)
 	}
 	g.removed.Add(n)

@@ -9,6 +9,8 @@
 //   - Vacuum prunes spans on request. It reads only what has changed since its last pass, where that is known.
 //   - SweepAbortedRuns removes what aborted large transactions have ingested.
 //
+// Reclaim and Vacuum delete sparse garbage version by version, and rewrite the spans in which it is dense (see pass).
+//
 // Invariants:
 //
 //   - No snapshot at or above the horizon, and no pin or fork, reads anything different after a removal.
@@ -58,6 +60,7 @@ type Collector struct {
 	overflows  overflowGarbage
 	swept      []sweptRun // guarded by CommitMutex
 	removed    atomic.Int64
+	noRewrites atomic.Bool
 }
 
 // New returns a Collector with empty queues.

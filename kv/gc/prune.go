@@ -14,18 +14,29 @@ import (
 type pruner struct {
 	gc      *Collector
 	it      *pebble.Iterator
-	deleter *deleter
-	safe    kv.Timestamp
+	garbage sink
+	// survivors, if not nil, receives the versions that are not garbage.
+	survivors *store.Replacement
+	safe      kv.Timestamp
 	// stop is called every stopEvery versions. An error from it ends the pruning.
 	stop  func() error
 	stats kv.VacuumStats
-	bytes int64 // of the versions removed
-	steps int
+	// steps and read are the number and the bytes of the versions examined, removals and bytes of those removed.
+	steps                 int
+	read, removals, bytes int64
+	held                  int64 // tombstones that only HoldTombstones keeps
 
 	prefix []byte
 	// pending holds a key's tombstone and the garbage versions below it, until it is known whether a pin or fork
 	// retains an older version. In that case the tombstone must stay to hide it.
 	pending []removal
+}
+
+// sink receives the garbage that a pruner finds, in key order.
+type sink interface {
+	add(version []byte) error
+	// flushIfFull is called after the last version of each key.
+	flushIfFull() error
 }
 
 // removal is a version that is garbage.
@@ -38,7 +49,7 @@ const stopEvery = 1 << 10 // versions between two checks for cancellation
 
 // prune creates a pruner over span at the current GC horizon, calls run with it, and closes it. The pruner passes the
 // garbage that it finds to w, and is returned for its statistics.
-func (g *Collector) prune(span kv.Span, w *deleter, stop func() error, run func(*pruner) error) (*pruner, error) {
+func (g *Collector) prune(span kv.Span, w sink, stop func() error, run func(*pruner) error) (*pruner, error) {
 	// Register as a reader, so that mvcc.Runs keeps the entries of aborted large transactions until the iterator is
 	// closed. Without its entry an aborted version would count as committed.
 	slot := g.Slots.Add()
@@ -56,10 +67,14 @@ func (g *Collector) prune(span kv.Span, w *deleter, stop func() error, run func(
 // scopeOf returns the scope whose GC horizon applies to a span that lies within one storage. For other spans it returns
 // nil, which stands for the store-wide horizon.
 func (g *Collector) scopeOf(span kv.Span) *mvcc.Scope {
-	if len(span.Start) < kv.StorageLen || span.End == nil || bytes.Compare(span.End, kv.StorageOf(span.Start).Span().End) > 0 {
+	if !withinStorage(span) {
 		return nil
 	}
 	return g.Slots.ScopeOf(kv.StorageOf(span.Start))
+}
+
+func withinStorage(span kv.Span) bool {
+	return len(span.Start) >= kv.StorageLen && span.End != nil && bytes.Compare(span.End, kv.StorageOf(span.Start).Span().End) <= 0
 }
 
 func spanOptions(span kv.Span) *pebble.IterOptions {
@@ -70,7 +85,7 @@ func spanOptions(span kv.Span) *pebble.IterOptions {
 	return &opts
 }
 
-func (g *Collector) newPruner(opts *pebble.IterOptions, w *deleter, safe kv.Timestamp, stop func() error) (*pruner, error) {
+func (g *Collector) newPruner(opts *pebble.IterOptions, w sink, safe kv.Timestamp, stop func() error) (*pruner, error) {
 	if err := g.Store.Failed(); err != nil {
 		return nil, err
 	}
@@ -78,15 +93,16 @@ func (g *Collector) newPruner(opts *pebble.IterOptions, w *deleter, safe kv.Time
 	if err != nil {
 		return nil, store.Wrap("vacuum", err)
 	}
-	return &pruner{gc: g, it: it, deleter: w, safe: safe, stop: stop}, nil
+	return &pruner{gc: g, it: it, garbage: w, safe: safe, stop: stop}, nil
 }
 
-// all prunes every key.
-func (c *pruner) all() (err error) {
-	for more := c.it.First(); more && err == nil; {
-		more, err = c.key()
-	}
-	return err
+// keyState is what a pruner has learned from the newer versions of the current key.
+type keyState struct {
+	retained  mvcc.Moments
+	successor kv.Timestamp // of the last committed version
+	replaced  bool         // a version that has not aborted was met
+	seen      bool         // a version at or below the safe horizon was met
+	hides     bool         // an older version than that one is retained
 }
 
 // key prunes the versions of the iterator's current key, moves to the next key, and reports whether there is one.
@@ -94,77 +110,93 @@ func (c *pruner) key() (more bool, err error) {
 	full := c.it.Key()
 	n := store.Split(full)
 	c.prefix = append(c.prefix[:0], full[:n]...)
-	seen := false // a version at or below the safe horizon was met
-	newest := true
-	retained, hides := c.gc.Retention.Moments(kv.StorageOf(c.prefix)), false
-	var successor kv.Timestamp
+	k := keyState{retained: c.gc.Retention.Moments(kv.StorageOf(c.prefix))}
+	if k.retained != nil && c.survivors != nil { // a pending tombstone could not be copied in order
+		return false, errNotWorthwhile
+	}
 	c.pending = c.pending[:0]
 	for more = true; more; more = c.it.Next() {
+		key := c.it.Key()
+		if store.Split(key) != n || !bytes.Equal(key[:n], c.prefix) {
+			break
+		}
 		if c.steps++; c.steps%stopEvery == 0 {
 			if err := c.stop(); err != nil {
 				return false, err
 			}
 		}
-		key := c.it.Key()
-		if store.Split(key) != n || !bytes.Equal(key[:n], c.prefix) {
-			break
-		}
-		ts, kind, versioned := store.Version(key)
-		if !versioned {
-			continue
-		}
-		at, fate := c.gc.Runs.Fate(ts, kind)
-		if fate == mvcc.InProgress {
-			newest = false
-			continue
-		}
-		needed := fate != mvcc.Aborted && (!seen || retained.Needs(at, successor))
-		if fate != mvcc.Aborted {
-			successor = at
-		}
-		if needed && seen {
-			hides = true
-			continue
-		}
-		if !needed {
-			c.stats.Dead++
-			c.stats.Removed++
-			if err := c.remove(key, valueLen(c.it)); err != nil {
-				return false, err
-			}
-			continue
-		}
-		stored, err := c.it.ValueAndErr()
-		if err != nil {
-			return false, store.Wrap("vacuum", err)
-		}
-		flags, _, _, err := mvcc.ParseValue(stored)
-		if err != nil {
+		c.read += int64(len(key) + valueLen(c.it))
+		before := c.removals
+		if err := c.version(key, &k); err != nil {
 			return false, err
 		}
-		switch deleted := flags&mvcc.Deleted != 0; {
-		case newest && !deleted:
-			c.stats.Rows++
-		case !newest:
-			c.stats.Dead++
-		}
-		if at <= c.safe {
-			seen = true
-			if newest && flags&mvcc.Deleted != 0 && !c.gc.tombstones.has(c.prefix, at) { // older versions go with it
-				if err := c.removeTombstone(key, retained != nil); err != nil {
-					return false, err
-				}
+		if c.survivors != nil && c.removals == before {
+			value, err := c.it.ValueAndErr()
+			if err == nil {
+				err = c.survivors.Keep(key, value)
+			}
+			if err != nil {
+				return false, store.Wrap("vacuum", err)
 			}
 		}
-		newest = false
 	}
 	if err := c.it.Error(); err != nil {
 		return false, store.Wrap("vacuum", err)
 	}
-	if err := c.removePending(hides); err != nil {
+	if err := c.removePending(k.hides); err != nil {
 		return false, err
 	}
-	return more, c.deleter.flushIfFull()
+	return more, c.garbage.flushIfFull()
+}
+
+// version removes the iterator's current version if it is garbage.
+func (c *pruner) version(key []byte, k *keyState) error {
+	ts, kind, versioned := store.Version(key)
+	if !versioned {
+		return nil
+	}
+	at, fate := c.gc.Runs.Fate(ts, kind)
+	if fate == mvcc.InProgress {
+		k.replaced = true
+		return nil
+	}
+	needed := fate != mvcc.Aborted && (!k.seen || k.retained.Needs(at, k.successor))
+	if fate != mvcc.Aborted {
+		k.successor = at
+	}
+	if needed && k.seen {
+		k.hides = true
+		return nil
+	}
+	if !needed {
+		c.stats.Dead++
+		c.stats.Removed++
+		return c.remove(key, valueLen(c.it))
+	}
+	stored, err := c.it.ValueAndErr()
+	if err != nil {
+		return store.Wrap("vacuum", err)
+	}
+	flags, _, _, err := mvcc.ParseValue(stored)
+	if err != nil {
+		return err
+	}
+	newest, deleted := !k.replaced, flags&mvcc.Deleted != 0
+	switch {
+	case newest && !deleted:
+		c.stats.Rows++
+	case !newest:
+		c.stats.Dead++
+	}
+	k.replaced, k.seen = true, at <= c.safe
+	switch {
+	case !k.seen || !newest || !deleted:
+		return nil
+	case c.gc.tombstones.has(c.prefix, at):
+		c.held++
+		return nil
+	}
+	return c.removeTombstone(key, k.retained != nil) // older versions go with it
 }
 
 // removeTombstone removes a tombstone that is the newest version of its key, unless it hides a row in a compressed
@@ -210,7 +242,8 @@ func (c *pruner) remove(version []byte, valueLen int) error {
 		return nil
 	}
 	c.bytes += int64(len(version) + valueLen)
-	return c.deleter.add(version)
+	c.removals++
+	return c.garbage.add(version)
 }
 
 func (c *pruner) close(err error) error {

@@ -23,6 +23,8 @@ type Span struct {
 	At       kv.Timestamp // snapshots at or after At see the new versions
 	Rows     int64        // replaced or deleted; 0 if unknown
 	dense    bool         // most blocks have new versions, so one full pass is cheaper than a filtered one
+	// notBefore is set once the span has been put off, because its tombstones are held.
+	notBefore time.Time
 }
 
 // spanQueue holds the spans that wait to be pruned.
@@ -40,6 +42,8 @@ const (
 	cooldownFactor = 20                    // a storage's cooldown, as a multiple of the time that its pass took
 	denseRow       = 256                   // the most bytes on disk per changed row at which a span counts as dense
 	nearby         = 16                    // entries that are stepped over before a seek
+	// tombstoneWait is how long a span waits for the release of its tombstones, which follows a rebuild of column segments.
+	tombstoneWait = 20 * time.Second
 )
 
 // Cleaned returns, per storage, the statistics of the background garbage collection (Reclaim) since the last call, and
@@ -119,14 +123,25 @@ func (w *spanQueue) forget(span kv.Span, after, safe kv.Timestamp) {
 	}
 }
 
+// wake ends the wait of a storage's spans for their tombstones.
+func (w *spanQueue) wake(id kv.StorageID) {
+	w.Lock()
+	defer w.Unlock()
+	for i := range w.list {
+		if kv.StorageOf(w.list[i].Start) == id {
+			w.list[i].notBefore = time.Time{}
+		}
+	}
+}
+
 // take dequeues a span whose new versions every snapshot sees, skipping the storages listed in others.
-func (w *spanQueue) take(round *mvcc.Round, others []kv.StorageID) (x Span, ok bool) {
+func (w *spanQueue) take(round *mvcc.Round, others []kv.StorageID, now time.Time) (x Span, ok bool) {
 	w.Lock()
 	defer w.Unlock()
 	w.current = Span{}
 	i := slices.IndexFunc(w.list, func(x Span) bool {
 		id := kv.StorageOf(x.Start)
-		return round.Passed(id, x.At) && !slices.Contains(others, id)
+		return round.Passed(id, x.At) && !slices.Contains(others, id) && !now.Before(x.notBefore)
 	})
 	if i < 0 {
 		return x, false
@@ -164,41 +179,30 @@ func (g *Collector) ReportDead(span kv.Span) {
 // if the context ends or compactions fall behind.
 func (g *Collector) Reclaim(ctx context.Context) error {
 	for ctx.Err() == nil && !g.Stalled() {
-		x, ok := g.spans.take(g.Slots.NewRound(g.Slots.Advance()), g.vacuumed.busy())
+		start := g.Clock.Now()
+		x, ok := g.spans.take(g.Slots.NewRound(g.Slots.Advance()), g.vacuumed.busy(), start)
 		if !ok {
 			return errors.Join(g.Space.CompactGarbage(ctx), g.Space.ReleaseFreed(ctx))
 		}
-		start := g.Clock.Now()
+		p := g.newPass(ctx)
+		if x.notBefore.IsZero() && p.awaitsTombstones(x.Span) {
+			x.notBefore = start.Add(tombstoneWait)
+			g.spans.add(x)
+			if err := p.deleter.end(nil); err != nil {
+				return err
+			}
+			continue
+		}
 		all := x.Span
 		x.dense = x.Rows*denseRow >= g.Space.DiskUsage(all)
-		var removed int64
-		var done kv.Cleaned
-		w := g.newDeleter(ctx)
-		for more := true; more; {
-			if g.yieldToVacuum(x) {
-				break
-			}
-			from := g.Clock.Now()
-			c, err := g.prune(x.Span, w, ctx.Err, func(c *pruner) (err error) {
-				more, err = x.prune(c, g.Clock.Now().Add(timeSlice))
-				return err
-			})
-			if err != nil {
-				return w.end(err)
-			}
-			removed += c.bytes
-			done.Rows, done.Dead, done.Removed = done.Rows+c.stats.Rows, done.Dead+c.stats.Dead, done.Removed+c.stats.Removed
-			done.Work += g.Clock.Now().Sub(from)
-			if err := clock.Sleep(ctx, g.Clock, 2*timeSlice); err != nil {
-				return w.end(err)
-			}
-		}
-		if err := w.end(nil); err != nil {
+		work, err := g.pruneInSlices(p, &x)
+		if err := p.deleter.end(err); err != nil {
 			return err
 		}
-		if done.Took = g.Clock.Now().Sub(start); done.Work > 0 {
-			g.spans.cleaned(kv.StorageOf(all.Start), done)
+		if work > 0 {
+			g.spans.cleaned(kv.StorageOf(all.Start), kv.Cleaned{VacuumStats: p.stats, Work: work, Took: g.Clock.Now().Sub(start)})
 		}
+		removed := p.deleted
 		if x.To == 0 { // a scan was slow, perhaps because of deletions that are not compacted yet
 			removed = max(removed, g.Space.DiskUsage(all))
 		}
@@ -216,6 +220,33 @@ func (g *Collector) Reclaim(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+var errYield = errors.New("gc: a vacuum has taken over")
+
+// pruneInSlices runs a pass over x, with a pause after each time slice, and returns the time that it has worked.
+func (g *Collector) pruneInSlices(p *pass, x *Span) (work time.Duration, err error) {
+	from := g.Clock.Now()
+	rest := func() error {
+		work += g.Clock.Now().Sub(from)
+		err := clock.Sleep(p.ctx, g.Clock, 2*timeSlice)
+		from = g.Clock.Now()
+		return err
+	}
+	p.pause = func() error {
+		if g.Clock.Now().Sub(from) < timeSlice {
+			return p.ctx.Err()
+		} else if slices.Contains(g.vacuumed.busy(), kv.StorageOf(x.Start)) {
+			return errYield
+		}
+		return rest()
+	}
+	for more := true; more && err == nil && !g.yieldToVacuum(*x); {
+		if more, err = p.step(x, timeSlice); err == nil {
+			err = rest()
+		}
+	}
+	return work, err
 }
 
 // prune resumes pruning the span until the deadline, if that is not zero. It advances Start, and reports whether keys

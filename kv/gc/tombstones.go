@@ -22,10 +22,19 @@ func (k *tombstoneHolds) has(key []byte, at kv.Timestamp) bool {
 	return ok && at > since
 }
 
+// holds reports whether any tombstones of a storage are held.
+func (k *tombstoneHolds) holds(id kv.StorageID) bool {
+	k.RLock()
+	defer k.RUnlock()
+	_, ok := k.since[id]
+	return ok
+}
+
 // Requeue schedules another garbage collection of a storage, after a pin, fork or tombstone hold has stopped retaining
 // old versions. It covers the keys written at timestamps in (from, to].
 func (g *Collector) Requeue(id kv.StorageID, from, to kv.Timestamp) {
 	g.vacuumed.forget(id)
+	g.spans.wake(id)
 	g.spans.add(Span{Span: id.Span(), From: from + 1, To: to, At: to})
 }
 

@@ -50,30 +50,31 @@ func (g *Collector) vacuum(ctx context.Context, span kv.Span) (stats kv.VacuumSt
 	if wholeStorage(span) {
 		before, done = g.vacuumed.begin(kv.StorageOf(span.Start), g.Dead)
 	}
-	w := g.newDeleter(ctx)
-	var upTo kv.Timestamp
-	c, err := g.prune(span, w, ctx.Err, func(c *pruner) error {
-		if upTo = g.settled(c.safe); before.upTo == 0 {
-			return c.all()
+	p, x := g.newPass(ctx), Span{Span: span}
+	if before.upTo != 0 {
+		x.From, x.To, p.failures = before.upTo+1, math.MaxInt64-1, maxFailures // few rows have changed
+	}
+	for more := true; more && err == nil; {
+		var slice time.Duration
+		if p.mayRewrite(x.Span) { // the garbage may be denser further on
+			slice = timeSlice
 		}
-		changed := Span{Span: span, From: before.upTo + 1, To: math.MaxInt64 - 1}
-		_, err := changed.prune(c, time.Time{})
-		return err
-	})
-	err = w.end(err)
+		more, err = p.step(&x, slice)
+	}
+	err = p.deleter.end(err)
 	done()
 	if err != nil {
 		return stats, err
 	}
-	g.keys.forget(span, c.safe)
-	g.spans.forget(span, before.upTo, c.safe)
+	g.keys.forget(span, p.safe)
+	g.spans.forget(span, before.upTo, p.safe)
 	if span.End != nil {
-		g.Space.NoteGarbage(span, c.bytes)
+		g.Space.NoteGarbage(span, p.deleted)
 	}
-	if c.stats.Dead == c.stats.Removed && wholeStorage(span) {
-		g.vacuumed.add(kv.StorageOf(span.Start), vacuumedStorage{upTo, max(before.rows, c.stats.Rows)})
+	if p.stats.Dead == p.stats.Removed && wholeStorage(span) {
+		g.vacuumed.add(kv.StorageOf(span.Start), vacuumedStorage{p.settled, max(before.rows, p.stats.Rows)})
 	}
-	return c.stats, nil
+	return p.stats, nil
 }
 
 // yieldToVacuum puts the unfinished span x back in the queue if a Vacuum of its storage is running, since that will

@@ -205,6 +205,7 @@ func (s *Store) ExciseSpan(ctx context.Context, span kv.Span) error {
 	if err := it.Close(); err != nil {
 		return Wrap("excise", err)
 	}
+	s.announceRange(keys.Start, keys.End)
 	return Wrap("excise", s.Excise(ctx, keys))
 }
 

@@ -68,7 +68,9 @@ func (v *salvager) readDeletions(t tableEntry, reader *sstable.Reader) error {
 	defer it.Close()
 	span, err := it.First()
 	for ; span != nil; span, err = it.Next() {
-		v.deletions = append(v.deletions, rangeDeletion{bytes.Clone(span.Start), bytes.Clone(span.End), uint64(span.LargestSeqNum())})
+		if t.sequence < v.cut { // else it was ingested after a loss in the WAL
+			v.deletions = append(v.deletions, rangeDeletion{bytes.Clone(span.Start), bytes.Clone(span.End), cmp.Or(t.sequence, uint64(span.LargestSeqNum()))})
+		}
 	}
 	return err
 }

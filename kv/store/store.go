@@ -7,8 +7,10 @@
 // Invariants:
 //
 //	S1  Every key given to Pebble comes from AppendBare or AppendVersion.
-//	S2  A versioned key is set only once, and removed by SingleDelete or Run.Remove.
+//	S2  A versioned key is set only once, and removed by SingleDelete or Run.Remove. A Replacement sets it again,
+//	    together with a range deletion of the earlier copy.
 //	S3  After the first failed sync or commit no call succeeds, and OnFatal has been called once.
+//	S4  While the store is in use, data is written by methods of Store, not of Pebble, so that a Replacement learns of it.
 package store
 
 import (
@@ -77,6 +79,7 @@ type Store struct {
 	sums            sync.Mutex
 	checkpointMu    sync.RWMutex // held shared during an ingestion, and exclusively during a checkpoint
 	manifestCreated atomic.Bool  // Pebble has created a MANIFEST since the start
+	replacements    replacements
 }
 
 // Pebble's tuning, and the names of files.
@@ -625,6 +628,13 @@ func (s *Store) IngestRuns(ctx context.Context, runs []*Run) error {
 	}
 	s.checkpointMu.RLock()
 	defer s.checkpointMu.RUnlock()
+	for _, r := range runs {
+		for _, part := range append(r.earlier, r) {
+			if meta, err := part.w.Metadata(); err == nil && meta.HasPointKeys {
+				s.announceRange(meta.SmallestPoint.UserKey, meta.LargestPoint.UserKey)
+			}
+		}
+	}
 	// Make sure that the WAL has a record first. A failed ingestion uses up sequence numbers, and checkWALs would take
 	// such a gap before the WAL's first record for lost writes.
 	if err := s.LogData(nil, pebble.NoSync); err != nil {
@@ -658,7 +668,7 @@ func (s *Store) Update(fill func(b *pebble.Batch) error) error {
 	if err := fill(b); err != nil {
 		return Wrap("write", err)
 	}
-	if err := s.DB.Apply(b, pebble.NoSync); err != nil {
+	if err := s.Apply(b, pebble.NoSync); err != nil {
 		s.Fail(fmt.Errorf("apply: %w", err))
 	}
 	return s.Failed()

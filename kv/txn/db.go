@@ -307,6 +307,9 @@ func (db *DB) Compact(ctx context.Context, spans ...kv.Span) error {
 	return db.pipeline.Space.Compact(ctx, spans...)
 }
 
+// AllowRewrites decides whether garbage collection may rewrite spans (see kv.ForbidRewrites). At first it may.
+func (db *DB) AllowRewrites(on bool) { db.pipeline.GC.AllowRewrites(on) }
+
 // Checkpoint implements kv.DB.
 func (db *DB) Checkpoint() error { return db.store.Checkpoint() }
 

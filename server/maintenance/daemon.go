@@ -10,8 +10,11 @@ import (
 	"datapunk/executor/tally"
 	"datapunk/internal/background"
 	"datapunk/internal/clock"
+	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/kv/shard"
+	"datapunk/kv/txn"
 )
 
 // Daemon has the background loops of maintenance. The node runs each in a goroutine, until its context ends.
@@ -77,6 +80,7 @@ func (s *Daemon) Autovacuum(ctx context.Context) {
 			s.Node.ListBacklog.Sweep()
 		}
 		s.logVacuums()
+		s.switchRewrites(ctx)
 		shared, err := s.Node.Catalog.Latest(0)
 		if err != nil {
 			continue
@@ -101,6 +105,14 @@ func (s *Daemon) Autovacuum(ctx context.Context) {
 		}
 		s.forgetDropped()
 	}
+}
+
+// switchRewrites applies the node's setting of the optimization span-rewrite to the background garbage collection.
+func (s *Daemon) switchRewrites(ctx context.Context) {
+	disabled, _ := optimization.All.Parse(s.Node.Configuration.Setting(optimization.DisabledSetting))
+	s.Node.EachReplica(ctx, func(_ context.Context, _ kv.GroupID, store *txn.DB) {
+		store.AllowRewrites(!disabled.Has(optimization.SpanRewrite))
+	})
 }
 
 // autovacuumLog implements Observer.

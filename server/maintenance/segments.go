@@ -432,18 +432,24 @@ func (e *Node) dropUnwanted(ctx context.Context, group kv.GroupID, db kv.DB, tab
 				kv.SetScope(db, id, scope)
 			}
 		}
-		switch {
-		case t == nil || !wanted:
+		if t == nil || !wanted {
 			if err := dropSegments(ctx, db, tables, rows, t, kv.Wait{Policy: kv.NoWait}); err != nil && !errors.Is(err, kv.ErrLockNotAvailable) {
 				return err
 			}
-		case since < t.Since && kv.ScopeHorizon(db, scope) > t.Made:
-			if err := db.Remember(rows, t.Since); err != nil {
-				return err
-			}
+		} else if err := releaseTombstones(db, scope, rows, since, t); err != nil {
+			return err
 		}
 	}
 	return nil
+}
+
+// releaseTombstones lets garbage collection remove the tombstones that are older than a table's segments t, once no snapshot
+// reads earlier segments. since is the timestamp after which they are held now.
+func releaseTombstones(db kv.DB, scope kv.SnapshotScope, rows kv.StorageID, since kv.Timestamp, t *column.Table) error {
+	if since >= t.Since || kv.ScopeHorizon(db, scope) < t.Made {
+		return nil
+	}
+	return db.Remember(rows, t.Since)
 }
 
 // dropSegments drops the segments t of a table, or what was kept for them once they are gone.

@@ -15,6 +15,7 @@ import (
 	"datapunk/executor/ddl"
 	"datapunk/executor/tally"
 	"datapunk/internal/compat"
+	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
 	"datapunk/kv"
@@ -138,7 +139,14 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 			continue
 		}
 		if n.IsVacuumcmd && given["process_main"] {
-			start := m.node.Now()
+			start, segmentsFirst := m.node.Now(), t.holdsTombstones(snapshot, rel)
+			if segmentsFirst {
+				if snapshot, rel, err = t.renewSegmentsFirst(ctx, snapshot, rel); err != nil {
+					return "", err
+				} else if rel == nil {
+					continue
+				}
+			}
 			if t.full && rel.Compressed() {
 				if snapshot, rel, err = m.recompress(ctx, rel); err != nil {
 					return "", err
@@ -150,8 +158,10 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 			if rel.Partition == nil {
 				m.updateCounters(rel, func(t *tally.Total) { t.Vacuumed(&t.Vacuum, start, m.node.Now()) })
 			}
-			if err := t.renewSegments(ctx, snapshot, rel); err != nil {
-				return "", err
+			if !segmentsFirst {
+				if err := t.renewSegments(ctx, snapshot, rel); err != nil {
+					return "", err
+				}
 			}
 		}
 		if analyze {
@@ -324,9 +334,42 @@ func (t vacuumRun) renewSegments(ctx context.Context, snapshot catalog.Snapshot,
 	return nil
 }
 
+// holdsTombstones reports whether a table has column segments that VACUUM will renew. Until then they hold the tombstones of
+// its deleted rows.
+func (t vacuumRun) holdsTombstones(snapshot catalog.Snapshot, rel *desc.Relation) bool {
+	return !t.diskFull && !rel.Compressed() && t.node.Segments.Newest(kv.StorageID(rel.Storage)) != nil && t.node.vacuumsSegments(snapshot, rel)
+}
+
+// renewSegmentsFirst renews a table's segments and releases their tombstones, so that one pass removes all garbage. That ends
+// the transaction, so it locks the table again, and returns it as it is then, or nil if it is to be skipped.
+func (t vacuumRun) renewSegmentsFirst(ctx context.Context, snapshot catalog.Snapshot, rel *desc.Relation) (catalog.Snapshot, *desc.Relation, error) {
+	if err := t.renewSegments(ctx, snapshot, rel); err != nil {
+		return nil, nil, err
+	}
+	kv.UseReserve(t.env.Txn)
+	if there, err := t.lock(ctx, rel); !there || err != nil {
+		return snapshot, nil, err
+	}
+	snapshot, err := t.env.Catalog()
+	if err != nil {
+		return nil, nil, err
+	}
+	if rel = snapshot.Relation(rel.OID); rel != nil {
+		rows := kv.StorageID(rel.Storage)
+		since, held := t.node.DB.Remembered()[rows]
+		if made := t.node.Segments.Newest(rows); held && made != nil {
+			err = releaseTombstones(t.node.DB, catalog.SnapshotScope(t.env.Database), rows, since, made)
+		}
+	}
+	return snapshot, rel, err
+}
+
 // vacuumTable removes dead row versions. Only with FULL, or on a full disk, does it wait for compaction to free the space.
 func (t vacuumRun) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, rel *desc.Relation) (found kv.VacuumStats, err error) {
 	m, compact := t.Runner, t.full || t.diskFull
+	if !m.env.Eval.Uses(optimization.SpanRewrite) {
+		ctx = kv.ForbidRewrites(ctx)
+	}
 	whole := func(storage uint32) kv.Span {
 		return kv.Span{Start: kv.StoragePrefix(nil, kv.StorageID(storage)), End: kv.StoragePrefix(nil, kv.StorageID(storage+1))}
 	}
