@@ -215,7 +215,7 @@ func (g *Collector) Reclaim(ctx context.Context) error {
 		if x.To == 0 {
 			now := g.Clock.Now()
 			g.spans.Lock()
-			g.spans.cooldown[kv.StorageOf(x.Start)] = now.Add(time.Second + cooldownFactor*now.Sub(start))
+			g.spans.cooldown[kv.StorageOf(all.Start)] = now.Add(time.Second + cooldownFactor*now.Sub(start))
 			g.spans.Unlock()
 		}
 	}
