@@ -4,13 +4,18 @@ import (
 	"bytes"
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"testing"
 
 	"datapunk/internal/testsize"
 	"datapunk/kv"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
 // keepEven begins to replace the rows [from, to) of storage 20 by those with even numbers.
@@ -60,6 +65,11 @@ func TestReplacementMeetsWrite(t *testing.T) {
 			run, err := s.NewRun(false)
 			must(t, err)
 			return errors.Join(run.Set(version(1, 9), nil), run.Set(version(51, 9), nil), run.Finish(), s.IngestRuns(t.Context(), []*Run{run}))
+		}, true, 100},
+		"ingested deletions": {func(s *Store) error {
+			run, err := s.NewDeletionRun()
+			must(t, err)
+			return errors.Join(run.Remove(version(1, 1)), run.Remove(version(50, 1)), run.Finish(), s.IngestRuns(t.Context(), []*Run{run}))
 		}, true, 100},
 		"replacement": {func(s *Store) error { return keepEven(t, s, 80, 100)() }, true, 90},
 	} {
@@ -159,10 +169,127 @@ func TestReplacementHidesOriginals(t *testing.T) {
 	compact()
 	must(t, keepEven(t, s, 0, 1000)())
 	must(t, s.Update(func(b *pebble.Batch) error {
-		return b.SingleDelete(AppendVersion(nil, userKey(20, 50), 1, Committed), nil)
+		return errors.Join(b.SingleDelete(AppendVersion(nil, userKey(20, 50), 1, Committed), nil),
+			b.SingleDelete(AppendVersion(nil, userKey(20, 50), 2, Committed), nil))
 	}))
 	for _, step := range []func(){func() {}, func() { must(t, s.Flush()) }, compact} {
 		step()
 		wantRows(t, s, 20, 499)
+	}
+}
+
+// openUncompacted opens a store that compacts only on request.
+func openUncompacted(t *testing.T, dir string) *Store {
+	t.Helper()
+	s, err := Open(Options{Dir: dir, Memtable: 1 << 20, Scratch: true})
+	must(t, err)
+	return s
+}
+
+// replaceInMemtable writes the rows [0, n) of storage 20 over a range deletion, as a compacted replacement has them.
+func replaceInMemtable(t *testing.T, s *Store, n int) {
+	t.Helper()
+	must(t, s.Update(func(b *pebble.Batch) error {
+		return b.DeleteRange(storageStart(20), AppendBare(nil, userKey(20, n)), nil)
+	}))
+	putRows(t, s, 20, 0, n)
+}
+
+// A file that an excision has split keeps the range deletions of a part that has been compacted since.
+func TestSalvageIgnoresExcisedDeletion(t *testing.T) {
+	testsize.Slow(t)
+	dir := t.TempDir()
+	s := openUncompacted(t, dir)
+	putRows(t, s, 20, 0, 100)
+	must(t, s.CompactSpan(t.Context(), userKey(20, 0), userKey(21, 0)))
+	replaceInMemtable(t, s, 100)
+	putRows(t, s, 21, 0, 10)
+	putRows(t, s, 22, 0, 10)
+	must(t, s.Flush())
+	must(t, s.ExciseSpan(t.Context(), kv.StorageID(21).Span()))
+	must(t, s.CompactSpan(t.Context(), userKey(20, 0), userKey(21, 0)))
+	must(t, s.Close())
+	s, _ = salvaged(t, dir)
+	wantRows(t, s, 20, 100)
+	wantRows(t, s, 22, 10)
+}
+
+// Only the MANIFEST has the sequence number of an ingested file. An earlier range deletion must not take its rows.
+func TestSalvageKeepsRowsIngestedAfterReplacement(t *testing.T) {
+	testsize.Slow(t)
+	dir := t.TempDir()
+	s := openUncompacted(t, dir)
+	putRows(t, s, 20, 0, 100)
+	must(t, s.CompactSpan(t.Context(), userKey(20, 0), userKey(21, 0)))
+	must(t, keepEven(t, s, 0, 100)())
+	must(t, s.Flush())
+	replaceInMemtable(t, s, 10)
+	must(t, s.Flush())
+	run, err := s.NewRun(false)
+	must(t, err)
+	later := AppendVersion(nil, userKey(20, 5), 9, Committed)
+	must(t, errors.Join(run.Set(later, nil), run.Finish(), s.IngestRuns(t.Context(), []*Run{run})))
+	must(t, s.Close())
+	for _, path := range slices.Concat(glob(dir, "MANIFEST-*"), glob(dir, "wal/*.log")) {
+		must(t, os.Remove(path))
+	}
+	s, _ = salvaged(t, dir)
+	_, closer, err := s.Get(later)
+	must(t, err)
+	must(t, closer.Close())
+}
+
+// While a replacement waits behind the memtable, it applies to all kinds of reads, to checkpoints and after a kill.
+func TestQueuedReplacement(t *testing.T) {
+	testsize.Slow(t)
+	var hold atomic.Bool
+	release := make(chan struct{})
+	dir, image := t.TempDir(), t.TempDir()+"/image"
+	s, err := Open(Options{Dir: dir, Memtable: 1 << 20, FS: errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpCreate && hold.Load() && filepath.Dir(op.Path) == filepath.Join(dir, rowsDir) && strings.HasSuffix(op.Path, tableSuffix) {
+			<-release
+		}
+		return nil
+	}))})
+	must(t, err)
+	defer s.Close()
+	defer close(release)
+	putRows(t, s, 20, 0, 1000)
+	gone := AppendVersion(nil, userKey(20, 501), 9, Committed)
+	must(t, s.Update(func(b *pebble.Batch) error { return b.Set(gone, nil, nil) }))
+	must(t, s.Flush())
+	hold.Store(true)
+	must(t, keepEven(t, s, 0, 1000)())
+	putRows(t, s, 21, 0, 10)
+	check := func(s *Store) {
+		t.Helper()
+		wantRows(t, s, 20, 500)
+		wantRows(t, s, 21, 10)
+		it, err := s.NewIter(&pebble.IterOptions{PointKeyFilters: Between(9, 10)}) // skips the new file
+		must(t, err)
+		for ok := it.First(); ok; ok = it.Next() {
+			if bytes.Equal(it.Key(), gone) {
+				t.Error("a filtered scan finds a removed version")
+			}
+		}
+		it.SetOptions(&pebble.IterOptions{})
+		for i := range 1000 {
+			if it.SeekPrefixGE(AppendBare(nil, userKey(20, i))) != (i%2 == 0) {
+				t.Fatalf("a prefix seek is wrong about row %d", i)
+			}
+		}
+		must(t, it.Close())
+	}
+	check(s)
+	must(t, s.Image(image))
+	for _, dir := range []string{copyStore(t, dir), image} {
+		recovered, _ := salvaged(t, dir)
+		check(recovered)
+		s := openDir(t, dir)
+		check(s)
+		must(t, s.Close())
+	}
+	if s.Metrics().Flush.AsIngestCount != 0 {
+		t.Error("the replacement has not stayed in the queue")
 	}
 }

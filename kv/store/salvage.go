@@ -47,6 +47,9 @@ type entry struct {
 	key, value []byte
 	sequence   uint64
 	deleted    bool
+	// unordered is the file of a row version whose sequence number is unknown, since it may have been ingested and the
+	// MANIFEST is lost. It is 0 for other entries.
+	unordered uint64
 }
 
 func (e entry) compare(other entry) int {
@@ -56,6 +59,13 @@ func (e entry) compare(other entry) int {
 type rangeDeletion struct {
 	start, end []byte
 	sequence   uint64
+	file       uint64 // its sstable; 0 if it is from a WAL
+}
+
+// follows reports whether the deletion was written after e. Where sequence numbers cannot tell, file numbers do: the
+// range deletion of a Replacement can stay for long among live rows, and must not take those that were ingested later.
+func (d rangeDeletion) follows(e entry) bool {
+	return d.sequence > e.sequence && (d.file == 0 || d.file >= e.unordered)
 }
 
 // salvager merges all sstables and WALs by sequence number, as a full compaction would. It needs neither levels nor a
@@ -132,7 +142,7 @@ func (v *salvager) live(merged iter.Seq[entry]) iter.Seq[entry] {
 				active = append(active, v.deletions[0])
 			}
 			active = slices.DeleteFunc(active, func(d rangeDeletion) bool { return compare(d.end, e.key) <= 0 })
-			if !e.deleted && !slices.ContainsFunc(active, func(d rangeDeletion) bool { return d.sequence > e.sequence }) && !yield(e) {
+			if !e.deleted && !slices.ContainsFunc(active, func(d rangeDeletion) bool { return d.follows(e) }) && !yield(e) {
 				return
 			}
 		}

@@ -67,14 +67,14 @@ func (v *salvager) replay(batch []byte) uint64 {
 		case pebble.InternalKeyKindLogData:
 			continue
 		case pebble.InternalKeyKindRangeDelete:
-			v.deletions = append(v.deletions, rangeDeletion{key, value, sequence})
+			v.deletions = append(v.deletions, rangeDeletion{start: key, end: value, sequence: sequence})
 		case pebble.InternalKeyKindIngestSST:
 			n, _ := binary.Uvarint(key)
 			if _, found := v.tables[n]; found || v.Manifest == nil { // else it may have been compacted long ago
 				v.tables[n] = tableEntry{file: n, sequence: sequence}
 			}
 		default:
-			v.logged = append(v.logged, entry{key, value, sequence, !isSet(kind)})
+			v.logged = append(v.logged, entry{key: key, value: value, sequence: sequence, deleted: !isSet(kind)})
 		}
 		sequence++
 	}
