@@ -53,7 +53,7 @@ func (p *pass) mayRewrite(span kv.Span) bool {
 		return false
 	}
 	id := kv.StorageOf(span.Start)
-	return g.Store.CanReplace(id) && g.Retention.Segments(id) == nil && g.Retention.Moments(id) == nil &&
+	return g.Store.CanReplace() && g.Retention.Segments(id) == nil && g.Retention.Moments(id) == nil &&
 		(p.rewriting || g.Space.DiskUsage(span) >= threshold.RewriteWindowBytes)
 }
 

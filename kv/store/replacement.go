@@ -107,10 +107,10 @@ func (r *Replacement) announce(first, last []byte) {
 	}
 }
 
-// CanReplace reports whether a Replacement may be used in a storage. It needs room for a copy, cannot work around
-// damage, and would bring the files of a tablespace back to the data directory.
-func (s *Store) CanReplace(id kv.StorageID) bool {
-	return s.RoomForRun() && !s.damaged() && !s.tiers.hasOwnFiles(id)
+// CanReplace reports whether a Replacement may be used. It needs room for a copy. If Pebble may not queue the file, as with
+// damage or tablespaces, all commits would wait for a flush.
+func (s *Store) CanReplace() bool {
+	return s.RoomForRun() && !s.opts.Experimental.DisableIngestAsFlushable()
 }
 
 // NewReplacement begins a Replacement in a span of the caller's keys. Close must follow.
