@@ -11,6 +11,12 @@ import (
 	"datapunk/server/session"
 )
 
+// Check returns these errors after it has verified what it can.
+var (
+	ErrRunning = offline.ErrRunning // a node is running on the directory
+	ErrPlaced  = offline.ErrPlaced  // a database has shards in data groups
+)
+
 // Check verifies a data directory without writing to it. See offline.Check.
 func Check(ctx context.Context, data string, step func(what string, share float64), report func(format string, args ...any)) error {
 	return offline.Check(ctx, openOffline, data, step, report)
