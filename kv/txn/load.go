@@ -264,8 +264,9 @@ func (w *runWriter) set(key, value []byte, version kv.Timestamp) error {
 	return store.Wrap("write run", w.runs[len(w.runs)-1].Set(w.key, w.value))
 }
 
-// finish completes the last file.
+// finish completes the last file. It frees the copy of the last row, since a load keeps all its writers until it ends.
 func (w *runWriter) finish() error {
+	w.value = nil
 	if n := len(w.runs); n > 0 {
 		return w.runs[n-1].Finish()
 	}
