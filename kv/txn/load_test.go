@@ -4,11 +4,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
 
 	"datapunk/internal/testsize"
+	"datapunk/internal/threshold"
 	"datapunk/kv"
 )
 
@@ -157,5 +159,34 @@ func TestMerger(t *testing.T) {
 		if slices.Sort(want); !slices.Equal(got, want) {
 			t.Fatalf("round %d: got %q, want %q", round, got, want)
 		}
+	}
+}
+
+// The memory of a load must not grow with the number of its key ranges, however long its rows are.
+func TestLoadKeepsNoWrittenRows(t *testing.T) {
+	testsize.Slow(t)
+	db := openMem(t, func(*Options) {}).(*DB)
+	defer db.Close()
+	value := make([]byte, threshold.MinLoadRangeBytes)
+	retained := func(count int) int64 {
+		w, rows := db.startWriting(false), &rowList{}
+		for i := range count {
+			rows.add(numbered(5, i), value, 1)
+			rows = w.hand(rows)
+		}
+		runs, err := w.finish()
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer abandonRuns(runs)
+		var stats runtime.MemStats
+		runtime.GC()
+		runtime.GC() // the second one empties the pools
+		runtime.ReadMemStats(&stats)
+		runtime.KeepAlive(w)
+		return int64(stats.HeapAlloc)
+	}
+	if few, many := retained(3), retained(24); many-few > 3*int64(len(value)) {
+		t.Errorf("the heap has %d MB after 3 rows, and %d MB after 24", few>>20, many>>20)
 	}
 }
