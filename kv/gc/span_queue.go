@@ -207,7 +207,7 @@ func (g *Collector) Reclaim(ctx context.Context) error {
 			removed = max(removed, g.Space.DiskUsage(all))
 		}
 		g.Space.NoteGarbage(all, removed)
-		if g.Space.Overdue(all) {
+		if x.To == 0 || g.Space.Overdue(all) { // the cooldown after a scan's report must count the compaction too
 			if err := g.Space.CompactGarbage(ctx); err != nil {
 				return err
 			}
