@@ -38,6 +38,8 @@ type Iter struct {
 	served int // rows from pages
 	fills  int
 	wasted int // tombstones that the current pass has stepped over, and their equivalent for empty pages
+	// The range of the timestamps of these tombstones.
+	firstDeletion, lastDeletion kv.Timestamp
 }
 
 const (
@@ -70,6 +72,7 @@ func (i *Iter) begin(span kv.Span) {
 	i.bounds = append(append(i.bounds[:0], span.Start...), span.End...)
 	i.span = kv.Span{Start: i.bounds[:len(span.Start):len(span.Start)], End: i.bounds[len(span.Start):]}
 	i.rest, i.queue, i.size, i.inStore, i.wasted = i.span, nil, minQueue, false, 0
+	i.firstDeletion, i.lastDeletion = i.horizon, 0
 }
 
 // SetContext sets the context that can cancel a move.
@@ -146,6 +149,7 @@ func (i *Iter) visitPage() (covered, usable bool) {
 			i.queue = append(i.queue, at)
 		} else if p.record(slot).obsolete(i.horizon) {
 			i.wasted++
+			i.firstDeletion, i.lastDeletion = min(i.firstDeletion, r.ts()), max(i.lastDeletion, r.ts())
 		}
 	}
 	switch {
@@ -241,7 +245,8 @@ func (i *Iter) Again(span kv.Span) {
 	i.begin(span)
 }
 
-// endPass prunes the pages that the current pass has read, if they were mostly empty.
+// endPass prunes the pages that the current pass has read, if they were mostly empty. The newer half of the tombstones
+// stays: concurrent scans with slightly older snapshots need them, and would otherwise step over all dead entries in the store.
 func (i *Iter) endPass() {
 	if i.wasted <= maxWasted {
 		return
@@ -251,7 +256,7 @@ func (i *Iter) endPass() {
 		read = kv.Span{Start: i.rest.End, End: i.span.End}
 	}
 	if bytes.Compare(read.Start, read.End) < 0 {
-		i.cache.prune(read, i.horizon)
+		i.cache.prune(read, min(i.lastDeletion, i.firstDeletion/2+i.lastDeletion/2+1))
 	}
 }
 

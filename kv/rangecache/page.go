@@ -108,8 +108,27 @@ func (p *page) visible(slot int, snapshot kv.Timestamp) uint32 {
 	return at
 }
 
-// repack returns new pages that cover the same span as some adjacent ones. They have only the newest record of each key,
-// and no tombstones at or below horizon.
+// previous returns the version that r has replaced, if the page has it and a snapshot at horizon may need it. Otherwise it
+// returns nil.
+func (p *page) previous(r record, horizon kv.Timestamp) record {
+	if r.ts() <= horizon || r.older() >= olderNone {
+		return nil
+	}
+	older := record(p.data[r.older():])
+	return older[:older.size()]
+}
+
+// copyRecord appends a record of another page, without its link to an older one, and returns its offset.
+func (p *page) copyRecord(r record) uint32 {
+	at := len(p.data)
+	if p.data = append(p.data, r[:r.size()]...); r.older() != olderNone {
+		binary.LittleEndian.PutUint32(p.data[at+atOlder:], olderUnknown)
+	}
+	return uint32(at)
+}
+
+// repack returns new pages that cover the same span as some adjacent ones. They have no tombstones at or below horizon.
+// Each key keeps its newest record and, if that is above horizon, the one before it.
 func repack(old []*page, horizon kv.Timestamp) []*page {
 	floor, left := kv.Timestamp(0), 0
 	for _, from := range old {
@@ -118,7 +137,7 @@ func repack(old []*page, horizon kv.Timestamp) []*page {
 			if r := from.record(slot); r.obsolete(horizon) {
 				floor = max(floor, r.ts())
 			} else {
-				left += r.size()
+				left += r.size() + len(from.previous(r, horizon))
 			}
 		}
 	}
@@ -136,16 +155,17 @@ func repack(old []*page, horizon kv.Timestamp) []*page {
 			if r.obsolete(horizon) {
 				continue
 			}
-			if len(p.data)+r.size() > pageBytes {
+			older := from.previous(r, horizon)
+			if len(p.data)+r.size()+len(older) > pageBytes {
 				p.End = bytes.Clone(r.key())
 				begin(p.End)
 			}
-			at := len(p.data)
-			p.slots, p.data = append(p.slots, uint32(at)), append(p.data, r[:r.size()]...)
-			if r.older() != olderNone {
-				binary.LittleEndian.PutUint32(p.data[at+atOlder:], olderUnknown)
+			at := p.copyRecord(r)
+			if p.slots = append(p.slots, at); older != nil {
+				link := p.copyRecord(older)
+				binary.LittleEndian.PutUint32(p.data[at+atOlder:], link)
 			}
-			left -= r.size()
+			left -= r.size() + len(older)
 		}
 	}
 	p.End = old[len(old)-1].End

@@ -129,11 +129,16 @@ func TestRangeCacheEqualsStore(t *testing.T) {
 	}
 }
 
-// A queue is read at its head and written at its tail without the store, and its pages do not pile up.
+// A queue is read at its head and written at its tail without the store, and its pages do not pile up. That also holds for
+// a second reader, whose snapshot lacks the last commit.
 func TestRangeCacheServesQueue(t *testing.T) {
 	f := newBulkFixture(t)
 	s := f.db.NewSession()
 	defer s.Close()
+	other := f.db.NewSession()
+	defer other.Close()
+	var late kv.Txn
+	var lateView kv.View
 	const length, steps = 50, 5000
 	var warm CacheUsage
 	for i := range steps {
@@ -147,6 +152,13 @@ func TestRangeCacheServesQueue(t *testing.T) {
 			}
 			f.must(tx.Delete(head, nil))
 		}
+		if late != nil {
+			readSpan(t, lateView, rangeStorage.Span(), kv.ScanOptions{Cached: true}, 1, 1)
+			late.Rollback()
+		}
+		late = other.Begin(kv.TxnOptions{})
+		lateView, err = late.View(t.Context())
+		f.must(err)
 		if f.commit(tx); i == 4*length {
 			warm = f.db.RangeCache()
 		}
