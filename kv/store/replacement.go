@@ -38,6 +38,14 @@ type replacements struct {
 	batches    sync.RWMutex // held shared while a batch is applied
 	listMu     sync.Mutex
 	list       atomic.Pointer[[]*Replacement] // copied on each change
+	queued     bool                           // the last ingestion was queued behind the memtables; guarded by committing
+}
+
+// ingested is called by Pebble within each ingestion. Only the file of a Replacement ends with a range deletion.
+func (l *replacements) ingested(info pebble.TableIngestInfo) {
+	if len(info.Tables) == 1 && info.Tables[0].Largest.IsExclusiveSentinel() {
+		l.queued = info.Tables[0].Level < 0
+	}
 }
 
 func (l *replacements) open() []*Replacement {
@@ -172,16 +180,21 @@ func (r *Replacement) Commit(last []byte) error {
 	} else if !r.fence(end) {
 		return ErrOverwritten
 	}
-	defer close(r.done)
 	for _, other := range s.replacements.open() {
 		if other != r {
 			other.announce(r.start, AppendVersion(nil, last, 0, Intent))
 		}
 	}
-	if err = s.DB.Ingest(uncancelled, []string{r.file.path}); err == nil {
-		r.file = nil
+	// A flush may have taken that deletion since. Then a snapshot keeps the replaced files until the commits are flushed.
+	defer s.NewSnapshot().Close()
+	err = s.DB.Ingest(uncancelled, []string{r.file.path})
+	if close(r.done); err != nil {
+		return Wrap("replace span", err)
 	}
-	return Wrap("replace span", err)
+	if r.file = nil; !s.replacements.queued {
+		_ = s.FlushRows(uncancelled) // it fails only with the store
+	}
+	return nil
 }
 
 // fence makes writers of the keys before end wait. It returns false if one has come first.

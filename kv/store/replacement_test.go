@@ -7,8 +7,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"datapunk/internal/testsize"
 	"datapunk/kv"
@@ -214,29 +216,128 @@ func TestSalvageIgnoresExcisedDeletion(t *testing.T) {
 	wantRows(t, s, 22, 10)
 }
 
-// Only the MANIFEST has the sequence number of an ingested file. An earlier range deletion must not take its rows.
-func TestSalvageKeepsRowsIngestedAfterReplacement(t *testing.T) {
-	testsize.Slow(t)
-	dir := t.TempDir()
-	s := openUncompacted(t, dir)
-	putRows(t, s, 20, 0, 100)
-	must(t, s.CompactSpan(t.Context(), userKey(20, 0), userKey(21, 0)))
-	must(t, keepEven(t, s, 0, 100)())
-	must(t, s.Flush())
-	replaceInMemtable(t, s, 10)
-	must(t, s.Flush())
-	run, err := s.NewRun(false)
+func allKeys(t *testing.T, s *Store) (keys []string) {
+	it, err := s.NewIter(nil)
 	must(t, err)
-	later := AppendVersion(nil, userKey(20, 5), 9, Committed)
-	must(t, errors.Join(run.Set(later, nil), run.Finish(), s.IngestRuns(t.Context(), []*Run{run})))
-	must(t, s.Close())
-	for _, path := range slices.Concat(glob(dir, "MANIFEST-*"), glob(dir, "wal/*.log")) {
-		must(t, os.Remove(path))
+	for ok := it.First(); ok; ok = it.Next() {
+		keys = append(keys, string(it.Key()))
 	}
-	s, _ = salvaged(t, dir)
-	_, closer, err := s.Get(later)
+	must(t, it.Close())
+	return keys
+}
+
+// Only the MANIFEST has the sequence number of an ingested file. Without it, salvage applies a range deletion where it is
+// known to be later than a version, and otherwise keeps and counts the version.
+func TestSalvageOrdersDeletionsWithoutManifest(t *testing.T) {
+	testsize.Slow(t)
+	remove := func(s *Store) {
+		must(t, s.Update(func(b *pebble.Batch) error {
+			return b.DeleteRange(storageStart(20), AppendBare(nil, userKey(20, 10)), nil)
+		}))
+	}
+	ingest := func(s *Store) {
+		run, err := s.NewRun(false)
+		must(t, err)
+		must(t, errors.Join(run.Set(AppendVersion(nil, userKey(20, 5), 9, Committed), nil), run.Finish(), s.IngestRuns(t.Context(), []*Run{run})))
+	}
+	replace := func(s *Store) { must(t, keepEven(t, s, 0, 100)()) }
+	flush := func(s *Store) { must(t, s.Flush()) }
+	for name, c := range map[string]struct {
+		steps    []func(*Store)
+		doubtful int // at most
+	}{
+		"deletion in the WAL":              {[]func(*Store){remove}, 0},
+		"deletion in a file":               {[]func(*Store){remove, flush}, 20},
+		"ingestion before a flush":         {[]func(*Store){remove, ingest, flush}, 21},
+		"ingestion after a flush":          {[]func(*Store){remove, flush, ingest}, 21},
+		"replacement":                      {[]func(*Store){flush, replace, flush}, 0},
+		"ingestion before the replacement": {[]func(*Store){ingest, replace, flush}, 0},
+		"ingestion after the replacement":  {[]func(*Store){replace, flush, ingest}, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			s := openUncompacted(t, dir)
+			for range 2 { // a compaction of two files resets the sequence numbers
+				putRows(t, s, 20, 0, 100)
+				must(t, s.CompactSpan(t.Context(), userKey(20, 0), userKey(21, 0)))
+			}
+			for _, step := range c.steps {
+				step(s)
+			}
+			live := allKeys(t, s)
+			s.TestOnlyWaitForCleaning()
+			must(t, errors.Join(s.Close(), os.Remove(slices.Max(glob(dir, "MANIFEST-*")))))
+			for _, oldWALs := range []bool{true, false} { // they may still have the sequence numbers of queued ingestions
+				if logs := glob(dir, "wal/*.log"); !oldWALs {
+					for _, path := range logs[:len(logs)-1] {
+						must(t, os.Remove(path))
+					}
+				}
+				s, result := salvaged(t, dir)
+				kept := allKeys(t, s)
+				lost := slices.DeleteFunc(slices.Clone(live), func(key string) bool { return slices.Contains(kept, key) })
+				back, doubtful := len(kept)-len(live)+len(lost), int(result.Doubtful[20])
+				if len(lost) > 0 || back > doubtful || doubtful > c.doubtful {
+					t.Errorf("old WALs %v: %d versions are lost, %d are back, and %d are doubtful", oldWALs, len(lost), back, doubtful)
+				}
+			}
+		})
+	}
+}
+
+// After a flush just before its ingestion, a replacement is not queued, and follows commits that are only in the WAL.
+func TestSalvageOfUnqueuedReplacement(t *testing.T) {
+	testsize.Slow(t)
+	var s *Store
+	var linked atomic.Bool
+	release, dir := make(chan struct{}), t.TempDir()
+	s, err := Open(Options{Dir: dir, Memtable: 1 << 20, FS: errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpLink {
+			must(t, s.Flush())
+			putRows(t, s, 21, 0, 10)
+			putRows(t, s, 21, 10, 200)
+			linked.Store(true)
+		} else if op.Kind == errorfs.OpCreate && linked.Load() && strings.HasSuffix(op.Path, tableSuffix) {
+			<-release
+		}
+		return nil
+	}))})
 	must(t, err)
-	must(t, closer.Close())
+	defer s.Close()
+	putRows(t, s, 20, 0, 999)
+	must(t, s.CompactSpan(t.Context(), userKey(20, 0), userKey(21, 0)))
+	s.TestOnlyWaitForCleaning()
+	original, commit := glob(dir, "*.sst")[0], keepEven(t, s, 0, 1000)
+	var committing sync.WaitGroup
+	defer committing.Wait()
+	defer close(release)
+	committing.Go(func() {
+		if err := commit(); err != nil {
+			t.Error(err)
+		}
+	})
+	eventually(t, "the span is replaced", func() bool { n, _ := countRows(s, 20); return n == 500 })
+	for range 50 { // Pebble drops a covered file at once, if it may
+		if slices.Contains(glob(dir, "*.sst"), original) {
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
+	s.TestOnlyWaitForCleaning()
+	killed := copyStore(t, dir)
+	for _, path := range glob(killed, "wal/*.log") {
+		rewrite(t, path, func(b []byte) []byte {
+			if len(b) > 6000 {
+				clear(b[5000:6000])
+			}
+			return b
+		})
+	}
+	recovered, result := salvaged(t, killed)
+	if result.WAL == nil {
+		t.Fatalf("the WAL is not damaged: %+v", result)
+	}
+	wantRows(t, recovered, 21, 10)
+	wantRows(t, recovered, 20, 999)
 }
 
 // While a replacement waits behind the memtable, it applies to all kinds of reads, to checkpoints and after a kill.

@@ -20,6 +20,9 @@ type Salvaged struct {
 	Manifest  *kv.CorruptionError   // if not nil, the sstables were found by listing the directory
 	Blocks    []LostBlock
 	WAL       *LostWAL // nil if the WAL was replayed to its end
+	// Doubtful counts the row versions that were kept although a range deletion may have removed them. Only the MANIFEST
+	// could tell which came first.
+	Doubtful map[kv.StorageID]int64
 
 	Newest   kv.Timestamp          // the newest timestamp among the copied versions
 	Storages map[kv.StorageID]bool // the storages that have keys
@@ -47,9 +50,10 @@ type entry struct {
 	key, value []byte
 	sequence   uint64
 	deleted    bool
-	// unordered is the file of a row version whose sequence number is unknown, since it may have been ingested and the
-	// MANIFEST is lost. It is 0 for other entries.
-	unordered uint64
+	file       uint64 // the sstable of a row version; 0 for other keys, and in a WAL
+	// unordered marks a row version whose sequence number is unknown: it has none in its file, which no MANIFEST lists. It
+	// was either compacted into the last level or ingested.
+	unordered bool
 }
 
 func (e entry) compare(other entry) int {
@@ -58,14 +62,17 @@ func (e entry) compare(other entry) int {
 
 type rangeDeletion struct {
 	start, end []byte
-	sequence   uint64
-	file       uint64 // its sstable; 0 if it is from a WAL
+	sequence   uint64 // 0 if unknown
+	newerThan  uint64 // it is known to follow the row versions of the sstables with lower numbers
 }
 
-// follows reports whether the deletion was written after e. Where sequence numbers cannot tell, file numbers do: the
-// range deletion of a Replacement can stay for long among live rows, and must not take those that were ingested later.
-func (d rangeDeletion) follows(e entry) bool {
-	return d.sequence > e.sequence && (d.file == 0 || d.file >= e.unordered)
+// follows reports whether the deletion was written after e, and whether that is known.
+func (d rangeDeletion) follows(e entry) (follows, known bool) {
+	if d.sequence != 0 && !e.unordered {
+		return d.sequence > e.sequence, true
+	}
+	known = e.file != 0 && e.file <= d.newerThan
+	return known && e.file < d.newerThan, known
 }
 
 // salvager merges all sstables and WALs by sequence number, as a full compaction would. It needs neither levels nor a
@@ -92,7 +99,8 @@ func (s *Store) Salvage(ctx context.Context, from string) (*Salvaged, error) {
 	if err != nil {
 		return nil, err
 	}
-	v.Storages, v.tables, v.sizes = map[kv.StorageID]bool{}, x.manifest.tables, x.manifest.sizes
+	v.Storages, v.Doubtful = map[kv.StorageID]bool{}, map[kv.StorageID]int64{}
+	v.tables, v.sizes = x.manifest.tables, x.manifest.sizes
 	if !x.complete {
 		v.Manifest = x.damageIn(manifestPath(x.manifestNumber))
 		maps.DeleteFunc(v.tables, func(_ uint64, t tableEntry) bool { return !slices.Contains(x.tables, t.file) })
@@ -128,7 +136,8 @@ func (v *salvager) sources() (h mergeHeap) {
 }
 
 // live reduces the merged entries to the surviving data. It yields the newest entry of each key, unless that is a
-// deletion or is covered by a later range deletion. Entries after a lost part of the WAL are ignored.
+// deletion or is covered by a range deletion that is known to be later. Entries after a lost part of the WAL are
+// ignored.
 func (v *salvager) live(merged iter.Seq[entry]) iter.Seq[entry] {
 	return func(yield func(entry) bool) {
 		var last []byte
@@ -137,12 +146,25 @@ func (v *salvager) live(merged iter.Seq[entry]) iter.Seq[entry] {
 			if e.sequence >= v.cut || bytes.Equal(e.key, last) {
 				continue
 			}
-			last = append(last[:0], e.key...)
 			for ; len(v.deletions) > 0 && compare(v.deletions[0].start, e.key) <= 0; v.deletions = v.deletions[1:] {
 				active = append(active, v.deletions[0])
 			}
 			active = slices.DeleteFunc(active, func(d rangeDeletion) bool { return compare(d.end, e.key) <= 0 })
-			if !e.deleted && !slices.ContainsFunc(active, func(d rangeDeletion) bool { return d.follows(e) }) && !yield(e) {
+			covered, doubtful := false, false
+			for _, d := range active {
+				follows, known := d.follows(e)
+				covered, doubtful = covered || follows, doubtful || !known
+			}
+			if covered && !e.deleted {
+				continue // a Replacement's copy comes next, if its sequence number is unknown
+			}
+			if last = append(last[:0], e.key...); e.deleted {
+				continue
+			}
+			if _, _, versioned := Version(e.key); versioned && doubtful {
+				v.Doubtful[storageOf(e.key)]++
+			}
+			if !yield(e) {
 				return
 			}
 		}

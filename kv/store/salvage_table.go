@@ -68,7 +68,10 @@ func (v *salvager) readDeletions(t tableEntry, reader *sstable.Reader) error {
 	defer it.Close()
 	span, err := it.First()
 	for ; span != nil; span, err = it.Next() {
-		d := rangeDeletion{bytes.Clone(span.Start), bytes.Clone(span.End), cmp.Or(t.sequence, uint64(span.LargestSeqNum())), t.file}
+		d := rangeDeletion{bytes.Clone(span.Start), bytes.Clone(span.End), cmp.Or(t.sequence, uint64(span.LargestSeqNum())), 0}
+		if span.LargestSeqNum() == 0 { // the file is a Replacement, and writers of its span have waited until it had its number
+			d.newerThan = t.file
+		}
 		// The rest of a virtual sstable's file may have been compacted since, which resets the sequence numbers of its rows.
 		if t.virtual && compare(d.start, t.smallest) < 0 {
 			d.start = t.smallest
@@ -76,7 +79,7 @@ func (v *salvager) readDeletions(t tableEntry, reader *sstable.Reader) error {
 		if t.virtual && compare(d.end, t.largest) > 0 {
 			d.end = t.largest
 		}
-		if t.sequence < v.cut { // else it was ingested after a loss in the WAL
+		if d.sequence < v.cut { // else it was ingested after a loss in the WAL
 			v.deletions = append(v.deletions, d)
 		}
 	}
@@ -122,8 +125,8 @@ func (s *tableScan) advance(key sstable.InternalKey) (e entry, within bool) {
 	if e.deleted && e.sequence == 0 { // ingested at an unknown time; it can count as newest, as no version is set twice
 		e.sequence = s.cut - 1
 	}
-	if _, _, versioned := Version(e.key); versioned && e.sequence == 0 && t.largest == nil { // not in the MANIFEST
-		e.unordered = t.file
+	if _, _, versioned := Version(e.key); versioned {
+		e.file, e.unordered = t.file, e.sequence == 0 && t.largest == nil
 	}
 	s.read, s.last = s.read+1, append(s.last[:0], e.key...)
 	return e, true

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"encoding/binary"
 	"errors"
+	"math"
+	"slices"
 
 	"datapunk/kv"
 
@@ -31,7 +33,7 @@ func (v *salvager) readWALs(x *inspection) {
 		}
 		f, after := recordFile{file, size, n}, int64(-1)
 		if v.WAL == nil {
-			end, err := f.scan(func(record []byte) { next = v.replay(bytes.Clone(record)) })
+			end, err := f.scan(func(record []byte) { next = v.replay(bytes.Clone(record), n == slices.Max(x.wals)) })
 			v.fail(err)
 			lose(x.damageIn(walPath(n)))
 			after = end.chunks
@@ -54,8 +56,8 @@ func (v *salvager) fail(err error) {
 }
 
 // replay adds the writes of one WAL record (a Pebble batch) to the salvage, and returns the sequence number that
-// follows them.
-func (v *salvager) replay(batch []byte) uint64 {
+// follows them. newest says that there is no later WAL.
+func (v *salvager) replay(batch []byte, newest bool) uint64 {
 	header, _ := batchrepr.ReadHeader(batch)
 	sequence := uint64(header.SeqNum)
 	for r := batchrepr.Read(batch); ; {
@@ -67,7 +69,11 @@ func (v *salvager) replay(batch []byte) uint64 {
 		case pebble.InternalKeyKindLogData:
 			continue
 		case pebble.InternalKeyKindRangeDelete:
-			v.deletions = append(v.deletions, rangeDeletion{start: key, end: value, sequence: sequence})
+			d := rangeDeletion{start: key, end: value, sequence: sequence}
+			if newest { // a later ingestion into its range would have begun another WAL
+				d.newerThan = math.MaxUint64
+			}
+			v.deletions = append(v.deletions, d)
 		case pebble.InternalKeyKindIngestSST:
 			n, _ := binary.Uvarint(key)
 			if _, found := v.tables[n]; found || v.Manifest == nil { // else it may have been compacted long ago

@@ -224,6 +224,7 @@ func (s *Store) open(o Options) error {
 		EventListener:               s.flushes.listener(),
 	}
 	s.opts.EventListener.ManifestCreated = func(info pebble.ManifestCreateInfo) { s.manifestCreated.Store(info.Err == nil) }
+	s.opts.EventListener.TableIngested = s.replacements.ingested
 	s.opts.FlushSplitBytes = fileBytes
 	for i := range s.opts.Levels {
 		l := &s.opts.Levels[i]

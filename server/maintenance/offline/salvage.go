@@ -111,7 +111,9 @@ func (v *salvage) finish(ctx context.Context) (err error) {
 	}
 	inconsistent := func(format string, args ...any) { v.report("inconsistent: "+format, args...) }
 	if known, err := ownedStorages(db, engine); err == nil && v.lost { // before a rebuild drops storages
-		if err := strays(ctx, db, known, inconsistent); err != nil {
+		if err := v.dropAgain(ctx, db, known); err != nil {
+			return err
+		} else if err := strays(ctx, db, known, inconsistent); err != nil {
 			return err
 		}
 	}
@@ -156,6 +158,13 @@ func (v *salvage) reportLosses(objects integrity.Objects) (stale integrity.Objec
 		}
 	}
 	damaged := slices.Clone(v.merged)
+	for _, id := range slices.Sorted(maps.Keys(v.Doubtful)) {
+		for _, o := range objects.Between(id, id) {
+			if damaged = append(damaged, o); !o.Derived() {
+				v.report("uncertain: %d row versions of %s were kept, which may be of deleted or rolled-back rows", v.Doubtful[id], o.Qualified())
+			}
+		}
+	}
 	for _, b := range v.Blocks {
 		damaged = append(damaged, v.reportBlock(objects, b)...)
 	}
@@ -194,6 +203,19 @@ func (v *salvage) reportBlock(objects integrity.Objects, b store.LostBlock) (aff
 		v.lost, v.readOnly = true, v.readOnly || o.Kind == integrity.System
 	}
 	return affected
+}
+
+// dropAgain drops the doubtful storages that no object has, since their range deletion was that of a drop.
+func (v *salvage) dropAgain(ctx context.Context, db *txn.DB, known map[kv.StorageID]string) error {
+	tx, end := kv.Begin(db, kv.TxnOptions{})
+	defer end()
+	for id := range v.Doubtful {
+		if _, owned := known[id.Owner()]; !owned && id >= kv.FirstStorage && !db.Retains(id.Owner()) {
+			tx.DropStorage(id)
+		}
+	}
+	_, err := tx.Commit(ctx)
+	return err
 }
 
 // prune removes the rows of a damaged table that cannot be read whole.

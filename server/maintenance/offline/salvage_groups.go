@@ -65,6 +65,9 @@ func (v *salvage) mergeGroup(ctx context.Context, db *txn.DB, placed *placement.
 	if found.WAL != nil {
 		v.report("  %v\n  lost: the commits from there on", found.WAL.CorruptionError)
 	}
+	for storage, versions := range found.Doubtful {
+		v.Doubtful[storage] += versions
+	}
 	for _, b := range found.Blocks {
 		b.CorruptionError = InGroup(id, *b.CorruptionError)
 		v.Blocks = append(v.Blocks, b)
