@@ -35,7 +35,12 @@ func (m Runner) buildIndex(ctx context.Context, b *Build) error {
 	}
 	if err = m.runBuild(ctx, b); err != nil {
 		m.env.Rollback() // it may have locked the record
-		m.node.AbandonBuild(ctx, b)
+		if b.NoWait {    // no user has asked for this index, so its record stays until it is dropped
+			b.Exchanged, b.Attempts = true, 0
+			m.node.abandon(ctx, b.update)
+		} else {
+			m.node.AbandonBuild(ctx, b)
+		}
 	}
 	return err
 }
@@ -59,7 +64,11 @@ func (m Runner) runBuild(ctx context.Context, b *Build) error {
 	}
 	if b.Replaces != 0 {
 		drop := &logical.Drop{What: "INDEX", Objects: []desc.ID{{Class: desc.ClassRelation, OID: b.Index}}, Concurrently: true}
-		steps = append(steps, b.exchange,
+		invalidate := b.exchange
+		if b.Exchanged {
+			invalidate = func(x *ddl.Executor) error { return authorized(x).InvalidateIndex(drop) }
+		}
+		steps = append(steps, invalidate,
 			func(x *ddl.Executor) error { return x.DetachIndex(b.Index) },
 			func(x *ddl.Executor) error { return authorized(x).DropDetached(drop) })
 	}
@@ -93,9 +102,6 @@ func (m Runner) fillIndex(x *ddl.Executor, b *Build) error {
 }
 
 func (b *Build) exchange(x *ddl.Executor) error {
-	if b.Exchanged {
-		return nil
-	}
 	if err := x.SwapIndexStorage(b.Replaces, b.Index); err != nil {
 		return err
 	}

@@ -15,11 +15,12 @@ import (
 type Build struct {
 	Database types.OID `json:"database"`
 	Index    types.OID `json:"index"`
-	// Replaces is the index that REINDEX rebuilds. Once Exchanged is set, Index has the old entries and only needs to be dropped.
+	// Replaces is the index that REINDEX rebuilds. Once Exchanged is set, Index only needs to be dropped: it has the old
+	// entries, or its build has failed.
 	Replaces   types.OID `json:"replaces,omitempty"`
 	Exchanged  bool      `json:"exchanged,omitempty"`
 	SearchPath string    `json:"search_path"`
-	// NoWait says that the build does not wait for older snapshots.
+	// NoWait marks the rebuild before a move, which does not wait for older snapshots, and leaves no index after an error.
 	NoWait bool `json:"no_wait,omitempty"`
 	// Attempts counts the resumptions since the last checkpoint.
 	Attempts int `json:"attempts,omitempty"`

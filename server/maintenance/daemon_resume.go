@@ -20,6 +20,18 @@ func (s *Daemon) ResumeBuilds(ctx context.Context) {
 	}
 }
 
+// DropLeftovers drops the indexes of failed rebuilds whenever Node.Leftovers is signalled.
+func (s *Daemon) DropLeftovers(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.Node.Leftovers:
+			s.ResumeBuilds(ctx)
+		}
+	}
+}
+
 func (s *Daemon) resumeBuild(ctx context.Context, b *Build) (finished bool) {
 	snapshot, err := s.Node.Catalog.Latest(b.Database)
 	if err != nil || ctx.Err() != nil {

@@ -88,6 +88,8 @@ type Node struct {
 	Misplaced func(catalog.Snapshot, *desc.Relation) bool
 	// Loads is signalled, without blocking, after a commit has added many rows to a table.
 	Loads chan struct{}
+	// Leftovers is signalled likewise when a failed build has left its record, so that its index is dropped.
+	Leftovers chan struct{}
 	// Backlog counts the pending entries of ranked indexes. Merged counts those merged since the start.
 	Backlog *ranked.Backlog
 	Merged  atomic.Int64

@@ -3,7 +3,6 @@ package maintenance
 import (
 	"context"
 	"errors"
-	"time"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
@@ -164,11 +163,9 @@ func (m Runner) PendingRows(oid types.OID) (rows, bytes int64, err error) {
 	return int64(pending.Entries), int64(pending.Bytes), err
 }
 
-// cleanupTimeout limits how long a failed DropPostingLists waits for the users of the table, to drop the replacement.
-const cleanupTimeout = time.Second
-
 // DropPostingLists rebuilds a GIN index with an entry for each term, as REINDEX CONCURRENTLY would. But it waits for no snapshot,
-// since the statement that has asked for it holds one in another session. It leaves its last transaction open.
+// since the statement that has asked for it holds one in another session. After an error the replacement is dropped in the
+// background, since that waits for the users of the table.
 func (m Runner) DropPostingLists(ctx context.Context, index types.OID) error {
 	var replacement types.OID
 	err := m.InNewTxn(ctx, func(x *ddl.Executor) (err error) {
@@ -184,12 +181,11 @@ func (m Runner) DropPostingLists(ctx context.Context, index types.OID) error {
 	if err != nil || replacement == 0 {
 		return err
 	}
-	if err = m.buildIndex(ctx, &Build{Index: replacement, Replaces: index, NoWait: true}); err != nil && !m.node.Closing.Load() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
-		defer cancel()
-		if m.dropReplacement(ctx, replacement) == nil {
-			_ = m.env.Commit(ctx) // else it stays invalid, as after REINDEX
-		}
+	if err = m.buildIndex(ctx, &Build{Index: replacement, Replaces: index, NoWait: true}); err == nil {
+		err = m.InNewTxn(ctx, func(*ddl.Executor) error { return nil })
+	}
+	if err != nil {
+		background.Wake(m.node.Leftovers)
 	}
 	return err
 }

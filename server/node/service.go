@@ -203,7 +203,12 @@ func (s *service) startWork() {
 	s.work.Go(func() { s.superviseCluster(ctx) })
 	s.startCertificates(ctx)
 	if !s.engine.Follows() {
-		s.work.Go(func() { s.openAdoptedShards(ctx); daemon.ResumeBuilds(ctx); daemon.ResumeRewrites(ctx) })
+		s.work.Go(func() {
+			s.openAdoptedShards(ctx)
+			daemon.ResumeBuilds(ctx)
+			daemon.ResumeRewrites(ctx)
+			daemon.DropLeftovers(ctx)
+		})
 		s.replicate(ctx)
 		s.extensions.Runner.Lead(ctx)
 		s.endArchive = s.archive(s.ctx)

@@ -135,7 +135,8 @@ func (e *Engine) Init() *Engine {
 	e.tables = tablestats.Node{DB: e.DB, Catalog: e.Catalog, Segments: &e.Maintenance.Segments}
 	e.stats = stats.Node{DB: e.DB, Catalog: e.Catalog, Tables: &e.tables, Now: e.Now, Start: e.Start}
 	e.Maintenance = maintenance.Node{DB: e.DB, Catalog: e.Catalog, Tables: &e.tables, Stats: &e.stats, Configuration: e, Now: e.Now,
-		Follows: e.Follows, Loads: make(chan struct{}, 1), Backlog: ranked.NewBacklog(), ListBacklog: inverted.NewBacklog()}
+		Follows: e.Follows, Loads: make(chan struct{}, 1), Leftovers: make(chan struct{}, 1),
+		Backlog: ranked.NewBacklog(), ListBacklog: inverted.NewBacklog()}
 	e.Sessions = backends.Node{Context: e.Context, DB: e.DB, Now: e.Now, Sleep: e.sleep, Follows: e.Follows, Find: e.findProcesses, Cancel: e.Cancel}
 	e.DistSQL = distsql.Node{Context: e.Context, DB: e.DB, Catalog: e.Catalog, Entropy: e.Entropy, RunWorker: e.runWorker}
 	e.Replication = replication.Node{DB: e.DB, Catalog: e.Catalog, Start: e.Start, Now: e.Now, Follows: e.Follows, SystemID: e.SystemID,

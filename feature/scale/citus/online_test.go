@@ -209,3 +209,31 @@ func TestOnlineMovesOfPostingLists(t *testing.T) {
 		})
 	}
 }
+
+// A cancelled move leaves no copy of an index, however long the table's users keep that from being dropped.
+func TestCancelledRebuildOfPostingLists(t *testing.T) {
+	testsize.Slow(t)
+	for name, use := range map[string]string{"before the swap": "UPDATE docs SET tags = '{3}' WHERE k = 3", "after the swap": "SELECT count(*) FROM docs"} {
+		t.Run(name, func(t *testing.T) {
+			n := start(t)
+			n.Run(`CREATE TABLE docs (k int PRIMARY KEY, tags int[], body text); CREATE INDEX by_tags ON docs USING gin (tags);
+				INSERT INTO docs SELECT k, ARRAY[k % 10], (SELECT string_agg(md5(k || ' ' || g), '') FROM generate_series(1, 1000) g) FROM generate_series(1, 700) k`)
+			n.Run("CHECKPOINT")
+			user, other, pid := n.As("postgres"), n.As("postgres"), n.Run("SELECT pg_backend_pid()")
+			before := n.Run("SELECT pg_relation_filenode('by_tags')")
+			user.Run("BEGIN; " + use)
+			var caller sync.WaitGroup
+			caller.Go(func() { n.Fails("SELECT datapunk.move_database('postgres', 2)", "57014") })
+			other.Await("SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass('by_tags_ccnew')", "f")
+			other.Await("SELECT pg_relation_filenode('by_tags') <> "+before, map[bool]string{true: "t", false: "f"}[name == "after the swap"])
+			other.Run("SELECT pg_cancel_backend(" + pid + ")")
+			caller.Wait()
+			user.Run("COMMIT")
+			n.Await("SELECT relname, indisvalid FROM pg_index JOIN pg_class ON oid = indexrelid WHERE relname LIKE 'by_tags%'", "by_tags|t")
+			n.Run("SELECT datapunk.move_database('postgres', 2)")
+			n.Run("SET enable_seqscan = off")
+			n.Want("SELECT count(*) FROM docs WHERE tags @> '{3}'", "70")
+			n.Run("CALL datapunk.check()")
+		})
+	}
+}
