@@ -1,6 +1,7 @@
 package maintenance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -98,6 +99,17 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 		t.diskFull = disk.Spare() == 0
 	}
 	apart := len(list) > 1 && m.env.PreventInBlock(tag) == nil
+	var failed error // the first failure of column segments, which is returned when all else is done
+	postpone := func(rel *desc.Relation, err error) bool {
+		if ctx.Err() != nil {
+			return false
+		}
+		m.env.Rollback()
+		m.env.Begin()
+		m.env.Warn("could not build the column segments of table \"%s\"", rel.Name)
+		failed = cmp.Or(failed, err)
+		return true
+	}
 	for i, rel := range list {
 		if apart && i > 0 { // each in a transaction of its own, so that no lock is kept for the next; the last one waits for the disk
 			o := m.env.Txn.Options()
@@ -141,7 +153,10 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 		if n.IsVacuumcmd && given["process_main"] {
 			start, segmentsFirst := m.node.Now(), t.holdsTombstones(snapshot, rel)
 			if segmentsFirst {
-				if snapshot, rel, err = t.renewSegmentsFirst(ctx, snapshot, rel); err != nil {
+				if err := t.renewSegments(ctx, snapshot, rel); err != nil && !postpone(rel, err) {
+					return "", err
+				}
+				if snapshot, rel, err = t.relockAndRelease(ctx, rel); err != nil {
 					return "", err
 				} else if rel == nil {
 					continue
@@ -159,8 +174,10 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 				m.updateCounters(rel, func(t *tally.Total) { t.Vacuumed(&t.Vacuum, start, m.node.Now()) })
 			}
 			if !segmentsFirst {
-				if err := t.renewSegments(ctx, snapshot, rel); err != nil {
+				if err := t.renewSegments(ctx, snapshot, rel); err != nil && !postpone(rel, err) {
 					return "", err
+				} else if err != nil {
+					continue // its lock is gone
 				}
 			}
 		}
@@ -178,6 +195,9 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 				return "", err
 			}
 		}
+	}
+	if failed != nil {
+		return "", cmp.Or(m.env.Commit(ctx), failed)
 	}
 	return tag, nil
 }
@@ -340,19 +360,17 @@ func (t vacuumRun) holdsTombstones(snapshot catalog.Snapshot, rel *desc.Relation
 	return !t.diskFull && !rel.Compressed() && t.node.Segments.Newest(kv.StorageID(rel.Storage)) != nil && t.node.vacuumsSegments(snapshot, rel)
 }
 
-// renewSegmentsFirst renews a table's segments and releases their tombstones, so that one pass removes all garbage. That ends
-// the transaction, so it locks the table again, and returns it as it is then, or nil if it is to be skipped.
-func (t vacuumRun) renewSegmentsFirst(ctx context.Context, snapshot catalog.Snapshot, rel *desc.Relation) (catalog.Snapshot, *desc.Relation, error) {
-	if err := t.renewSegments(ctx, snapshot, rel); err != nil {
-		return nil, nil, err
-	}
+// relockAndRelease follows renewSegments, which has ended the transaction. It locks the table again, and releases the tombstones
+// that its segments do not need, so that one pass removes all garbage. It returns the table as it is then, or nil to skip it.
+func (t vacuumRun) relockAndRelease(ctx context.Context, rel *desc.Relation) (catalog.Snapshot, *desc.Relation, error) {
 	kv.UseReserve(t.env.Txn)
-	if there, err := t.lock(ctx, rel); !there || err != nil {
-		return snapshot, nil, err
-	}
-	snapshot, err := t.env.Catalog()
+	there, err := t.lock(ctx, rel)
 	if err != nil {
 		return nil, nil, err
+	}
+	snapshot, err := t.env.Catalog()
+	if !there || err != nil {
+		return snapshot, nil, err
 	}
 	if rel = snapshot.Relation(rel.OID); rel != nil {
 		rows := kv.StorageID(rel.Storage)
