@@ -37,6 +37,7 @@ type decoder struct {
 	special   kind // kEpoch, kLate, kEarly; 0 otherwise
 	timeOnly  bool // the result is a time of day
 	lax       bool // the text is valid only before compat.StrictDatetimeInput
+	strict    bool // the text has +infinity, which no version before that change reads, so the change applies at every level
 }
 
 func (d *decoder) setJulian(jd int) { d.tm.year, d.tm.mon, d.tm.day = fromJulian(jd) }
@@ -507,6 +508,7 @@ func (d *decoder) word(l *lexer, i int) (tmask uint32, skip bool, r result) {
 	case kIgnore:
 		return 0, true, decodeOK
 	case kReserved:
+		d.strict = d.strict || s[0] == '+'
 		return d.reserved(kind(t.value))
 	case kMonth:
 		if d.timeOnly {
@@ -729,7 +731,11 @@ func (d *decoder) check(r result, text, typeName string) error {
 		return r.parseError(text, typeName)
 	}
 	mixed := d.mask&bit(kReserved) != 0 && d.mask&(maskDate|maskTime|bit(kZone)) != 0
-	if (d.lax || mixed || d.label != 0) && d.style.has(compat.StrictDatetimeInput) {
+	switch {
+	case !d.lax && !mixed && d.label == 0:
+	case d.strict:
+		return badFormat.parseError(text, typeName)
+	case d.style.has(compat.StrictDatetimeInput):
 		return compat.StrictDatetimeInput.Hint(pgerr.Of(badFormat.parseError(text, typeName)), d.style.Level)
 	}
 	return nil
