@@ -183,6 +183,13 @@ func isInputError(answer string) bool {
 	return strings.HasPrefix(answer, "ERROR ") && !strings.HasPrefix(answer, "ERROR XX")
 }
 
+// plusInfinity matches +infinity in a quoted list of texts, if it is a whole text or a whole bound of a range.
+const (
+	padding      = `( |\\[tnrfv])*`
+	plusInfinity = `(\["|" "|[\[(,])` + ignored + `\+` + padding + `infinity` + ignored + `("\]$|" "|[\]),])`
+	ignored      = `([^[:alnum:]+-]|\\[tnrfv]|\b(ad|bc|am|pm|at|on|dst|mon)\b)*`
+)
+
 // readingReasons are the differences that are right, by question, kind and texts.
 var readingReasons = []struct {
 	where  *regexp.Regexp
@@ -209,6 +216,8 @@ var readingReasons = []struct {
 	{regexp.MustCompile(`(?s)\[\]: .*sub-arrays with matching dimensions., want …`), "PostgreSQL 15 takes arrays whose parts have several depths, and loses values"},
 	{regexp.MustCompile(`(?is)want ERROR …P…: invalid input syntax for type (\w*int\w*|numeric|oid): .*(0[xob]_?[0-9a-f]|\d_\d)`), "numbers are read as in PostgreSQL 16"},
 	{regexp.MustCompile(`(?is)want ERROR …: invalid input syntax for type interval: .*infinity`), "intervals may be infinite, as in PostgreSQL 17"},
+	{regexp.MustCompile(`(?is), want ERROR …: invalid input syntax for type (date|timestamp).*` + plusInfinity), "+infinity is read as in PostgreSQL 16"},
+	{regexp.MustCompile(`(?is): ERROR ….*, want ERROR …: (invalid input syntax for type (date|timestamp)|unit ).*\+` + padding + `infinity`), "PostgreSQL 15 stops at +infinity, and 16 at a later fault"},
 	{regexp.MustCompile(`(?s)want ERROR …P…: malformed array literal: … character\..*\{.*\{( |\\[tnrfv])*\}`), "sub-arrays may be empty, as in PostgreSQL 17"},
 	{regexp.MustCompile(`want ERROR …A…: (formatting field … is only supported in to_char|… not supported for input)`), "TZ, OF and RN are read as in PostgreSQL 18"},
 }
