@@ -14,6 +14,7 @@ type dtd struct {
 	standalone           bool
 	// notations and others are the declarations as they print.
 	notations, others strings.Builder
+	declared          bool // others has more than comments
 	// The current nesting depth of entities, the number of references, and the bytes that they have added.
 	depth, references, grown int
 }
@@ -59,9 +60,6 @@ func (p *parser) doctype() {
 			p.at++
 			p.skipBlanks()
 		}
-		if list := p.dtd.notations.String() + p.dtd.others.String(); list != "" {
-			shown += " [\n" + list + "]"
-		}
 	}
 	if p.peek(0) != '>' {
 		p.fault("DOCTYPE improperly terminated")
@@ -85,6 +83,9 @@ func (p *parser) doctype() {
 		}
 		p.at++
 	}
+	if p.dtd.declared || p.dtd.notations.Len() > 0 {
+		shown += " [\n" + p.dtd.notations.String() + p.dtd.others.String() + "]"
+	}
 	p.add(&Node{Kind: Doctype, Name: name, Value: shown + ">"})
 }
 
@@ -107,7 +108,7 @@ func (p *parser) declarations() {
 			p.notation()
 		case p.has("<!--"):
 			p.comment()
-			p.dtd.others.WriteString(p.text[start:p.at])
+			p.dtd.others.WriteString(lines(p.text[start:p.at]))
 		case p.has("<?"):
 			p.instruction()
 		case p.peek(0) == '%':
@@ -126,6 +127,7 @@ func (p *parser) declarations() {
 
 // declare puts down how a declaration prints.
 func (p *parser) declare(words ...string) {
+	p.dtd.declared = true
 	for i, w := range words {
 		if i > 0 && w != "" {
 			p.dtd.others.WriteByte(' ')
@@ -176,7 +178,7 @@ func (p *parser) externalID(strict bool) string {
 	return ""
 }
 
-// literal reads a text in quotes, and gives it with them.
+// literal reads a text in quotes, and gives it as it prints.
 func (p *parser) literal() (string, bool) {
 	quote := p.peek(0)
 	if quote != '"' && quote != '\'' {
@@ -190,8 +192,20 @@ func (p *parser) literal() (string, bool) {
 		return "", false
 	}
 	p.at += n + 2
-	return p.text[p.at-n-2 : p.at], true
+	return quoted(lines(p.text[p.at-n-1 : p.at-1])), true
 }
+
+// quoted returns a literal as a DTD prints it: in double quotes, unless single ones avoid an escape.
+func quoted(text string) string {
+	if strings.Contains(text, `"`) && !strings.Contains(text, "'") {
+		return "'" + text + "'"
+	}
+	return `"` + strings.ReplaceAll(text, `"`, "&quot;") + `"`
+}
+
+// defaultEscapes escapes an attribute's default. libxml2 escapes only the ampersand, so that its output may be malformed or
+// have another value.
+var defaultEscapes = strings.NewReplacer("&", "&#38;", "<", "&lt;", "\t", "&#9;", "\n", "&#10;", "\r", "&#13;")
 
 // entityDeclaration reads <!ENTITY …>. The first declaration of a name holds.
 func (p *parser) entityDeclaration() {
@@ -215,7 +229,7 @@ func (p *parser) entityDeclaration() {
 	shown, data := "", ""
 	if from := p.at; p.peek(0) == '"' || p.peek(0) == '\'' {
 		e.text = p.entityValue()
-		shown = p.text[from:p.at]
+		shown = quoted(lines(strings.Trim(p.text[from:p.at], p.text[from:from+1])))
 	} else {
 		if shown = p.externalID(true); shown == "" {
 			p.fault("Entity value required")
@@ -503,7 +517,7 @@ func (p *parser) attributeDeclaration() {
 			if !ok {
 				return
 			}
-			preset += string(appendQuoted(nil, value, false))
+			preset += quoted(defaultEscapes.Replace(value))
 			p.dtd.declare(element, attribute{prefix, name, value})
 		}
 		p.declare("<!ATTLIST", element, join(prefix, name), kind, preset)
