@@ -11,12 +11,13 @@ import (
 type Ways struct {
 	Generator
 	kept      []*kept
-	most      int      // rows of the largest table
-	open      int      // the transaction block that Lasting has begun, and its savepoints
-	tied      int      // subqueries that the text being written lies in, and that are tied to outer rows
-	with      []*Part  // the WITH queries of this statement
-	written   []source // its subqueries that look at no outer row, which may come again
-	constants []func() // each gives a constant of this statement another value
+	most      int        // rows of the largest table
+	open      int        // the transaction block that Lasting has begun, and its savepoints
+	tied      int        // subqueries that the text being written lies in, and that are tied to outer rows
+	with      []*Part    // the WITH queries of this statement
+	written   []source   // its subqueries that look at no outer row, which may come again
+	constants []func()   // each gives a constant of this statement another value
+	varied    *rand.Rand // draws those values, so that later statements do not depend on how often Vary is called
 }
 
 // NewWays makes a generator with tables of its own; Schema makes them.
@@ -34,6 +35,7 @@ func NewWays(seed uint64) *Ways {
 // Statement writes the next statement. Change says that it changes tables.
 func (w *Ways) Statement() (statement *Part, change bool) {
 	w.names, w.nested, w.with, w.written, w.constants = 0, 0, nil, nil, nil
+	w.varied = rand.New(rand.NewPCG(w.r.Uint64(), 1))
 	if change = w.chance(20); change {
 		statement = w.change()
 	} else if w.chance(25) {
@@ -62,6 +64,8 @@ func (w *Ways) fetches() *Part {
 
 // Vary gives the constants of the last statement other values. A plan that was kept for the first ones has to do for these too.
 func (w *Ways) Vary() {
+	defer func(r *rand.Rand) { w.r = r }(w.r)
+	w.r = w.varied
 	for _, again := range w.constants {
 		again()
 	}

@@ -214,6 +214,10 @@ func (w *Ways) keeperOf(c column) column {
 	f := pick(&w.Generator, []column{{"count(DISTINCT %s)", "few"}, {"count(DISTINCT %[1]s) FILTER (WHERE %[1]s::text > '2')", "few"},
 		{"percentile_disc(0.3) WITHIN GROUP (ORDER BY %s)", c.of}, {"percentile_disc(0.9) WITHIN GROUP (ORDER BY %s DESC)", c.of},
 		{"mode() WITHIN GROUP (ORDER BY %s)", c.of}, {"(array_agg(%[1]s ORDER BY %[1]s DESC))[2]", c.of}, {"(array_agg(DISTINCT %s))[3]", c.of}})
+	if c.of == "array" && strings.Contains(f.ref, "array_agg") {
+		// array_agg fails on a null array, and whether an unused column raises its error depends on the plan.
+		return column{fmt.Sprintf(f.ref, c.ref+"::text") + "::int[]", f.of}
+	}
 	return column{fmt.Sprintf(f.ref, c.ref), f.of}
 }
 
