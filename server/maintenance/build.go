@@ -35,7 +35,8 @@ func (m Runner) buildIndex(ctx context.Context, b *Build) error {
 	}
 	if err = m.runBuild(ctx, b); err != nil {
 		m.env.Rollback() // it may have locked the record
-		if b.NoWait {    // no user has asked for this index, so its record stays until it is dropped
+
+		if b.NoWait { // no user has asked for this index, so its record stays until it is dropped
 			b.Exchanged, b.Attempts = true, 0
 			m.node.abandon(ctx, b.update)
 		} else {

@@ -58,12 +58,17 @@ func TestSalvageAfterBulkDelete(t *testing.T) {
 	for _, table := range []string{"dropped", "t"} {
 		n.Run("CREATE TABLE " + table + " (id int PRIMARY KEY, v text) WITH (datapunk.columnar = off); INSERT INTO " + table + " SELECT g, md5(g::text) FROM generate_series(1, 70000) g")
 	}
-	for _, sql := range []string{"CREATE INDEX ON t (v)", "DROP TABLE dropped", "DELETE FROM t WHERE id % 4 > 0", "VACUUM t", "INSERT INTO t VALUES (1, 'new')", "CHECKPOINT"} {
+	obsolete := t.TempDir() // files that the node would not have removed yet
+	for _, sql := range []string{"CREATE INDEX ON t (v)", "DROP TABLE dropped", "DELETE FROM t WHERE id % 4 > 0", "VACUUM t", "INSERT INTO t VALUES (1, 'new')"} {
 		n.Run(sql)
+		n.Restart() // which removes dropped storages
+		n.Run("CHECKPOINT")
+		linkTables(dir+"/rows", obsolete)
 	}
 	n.RestartAfter(func() {
 		damaged := filepath.Join(t.TempDir(), "node")
 		nodetest.Must(t, os.CopyFS(damaged, os.DirFS(dir)))
+		linkTables(obsolete, damaged+"/rows")
 		manifests, _ := filepath.Glob(damaged + "/rows/MANIFEST-*")
 		for _, path := range manifests {
 			nodetest.Must(t, os.Remove(path))
@@ -76,5 +81,14 @@ func TestSalvageAfterBulkDelete(t *testing.T) {
 	n.Want("SELECT count(*) FROM t WHERE id % 4 = 0 OR id = 1", "17501")
 	if strings.Contains(report, "inconsistent") || n.Run("SELECT count(*) FROM t") != "17501" && !strings.Contains(report, "versions of table public.t ") {
 		t.Error("the copy is wrong, or has rows that are not reported")
+	}
+	n.Run("CALL datapunk.check()")
+}
+
+// linkTables adds the sstables of one directory to another, except those that it has or that vanish meanwhile.
+func linkTables(from, to string) {
+	paths, _ := filepath.Glob(from + "/*.sst")
+	for _, path := range paths {
+		_ = os.Link(path, filepath.Join(to, filepath.Base(path)))
 	}
 }

@@ -210,8 +210,9 @@ func (v *salvage) dropAgain(ctx context.Context, db *txn.DB, known map[kv.Storag
 	tx, end := kv.Begin(db, kv.TxnOptions{})
 	defer end()
 	for id := range v.Doubtful {
-		if _, owned := known[id.Owner()]; !owned && id >= kv.FirstStorage && !db.Retains(id.Owner()) {
+		if id = id.Owner(); known[id] == "" && id >= kv.FirstStorage && !db.Retains(id) {
 			tx.DropStorage(id)
+			known[id] = "dropped" // its rows stay until the next start
 		}
 	}
 	_, err := tx.Commit(ctx)
