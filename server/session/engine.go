@@ -106,6 +106,7 @@ type Engine struct {
 	rows    sequence.RowNumbers
 
 	sessionCount  atomic.Int64
+	idle          idleExecutions
 	notifications notify.Hub
 	exports       snapshots.Exports
 	orphans       tempschema.Orphans

@@ -112,36 +112,38 @@ func (s *Session) now(t *types.Type) *types.Type {
 
 // execution is a running query: its plan, its operators and its snapshot.
 type execution struct {
-	session  *Session
-	env      *op.Env
-	batches  vector.Allocator
-	builder  *build.Builder
-	parts    []logical.Use      // partitions that the plan reads
-	entered  *partitions.Router // the builder's catalog if rows go to partitions, or nil
-	root     op.Operator
-	plan     *plan.Plan
-	catalog  catalog.Snapshot // the catalog for which the plan was made
-	view     kv.View
-	columns  []client.Column
-	rows     int64
-	ended    bool
-	stopped  bool // stopped early, since no more rows are wanted
-	opened   bool
-	self     weak.Pointer[execution] // made once, for keeper
-	keeper   *cachedPlan             // receives the execution for reuse after a successful run; may be nil
-	of       *Prepared               // the statement that may cache the plan, or nil
-	began    datetime.Timestamp
-	planned  datetime.Timestamp // when planning ended, which is where PostgreSQL's execution time begins
-	lent     bool               // view is borrowed from the caller
-	calls    routines
-	fields   []types.Field // of columns, as a function sees them
-	inner    []openSet
-	optional bool              // a custom plan: the parameter values decided which conditions it has
-	ruled    *ruleActions      // what rules have added, or nil
-	fallback *distsql.Fallback // set while a distributed query can still restart locally, before the client has a row
-	profile  *profile.Profile  // nil unless traced, observed or under auto_explain
-	result   resultUse
-	audit    queryAudit
+	session *Session
+	env     *op.Env
+	batches vector.Allocator
+	builder *build.Builder
+	parts   []logical.Use      // partitions that the plan reads
+	entered *partitions.Router // the builder's catalog if rows go to partitions, or nil
+	root    op.Operator
+	plan    *plan.Plan
+	catalog catalog.Snapshot // the catalog for which the plan was made
+	view    kv.View
+	columns []client.Column
+	rows    int64
+	ended   bool
+	stopped bool // stopped early, since no more rows are wanted
+	opened  bool
+	self    weak.Pointer[execution] // made once, for keeper
+	// keptUntil is the cycle of idleExecutions at which it has to be added again.
+	keptUntil uint64
+	keeper    *cachedPlan // receives the execution for reuse after a successful run; may be nil
+	of        *Prepared   // the statement that may cache the plan, or nil
+	began     datetime.Timestamp
+	planned   datetime.Timestamp // when planning ended, which is where PostgreSQL's execution time begins
+	lent      bool               // view is borrowed from the caller
+	calls     routines
+	fields    []types.Field // of columns, as a function sees them
+	inner     []openSet
+	optional  bool              // a custom plan: the parameter values decided which conditions it has
+	ruled     *ruleActions      // what rules have added, or nil
+	fallback  *distsql.Fallback // set while a distributed query can still restart locally, before the client has a row
+	profile   *profile.Profile  // nil unless traced, observed or under auto_explain
+	result    resultUse
+	audit     queryAudit
 	// functions caches Session.functions for catalog, and may be nil.
 	functions  *function.Registry
 	steady     bool // its plan is cached, and suits all parameter values
@@ -703,6 +705,7 @@ func (x *execution) close() {
 			if x.self == noExecution {
 				x.self = weak.Make(x)
 			}
+			s.engine.idle.keep(x, s.engine.Memory.Limit()/(2*sessionBytes))
 			if k.idle = x.self; p != nil && p.variables == nil && !p.fromSQL && !slices.ContainsFunc(x.env.Params, long) {
 				p.spare = x.env.Params // safe to reuse: the plan predates them, so it has no reference to them
 			}
