@@ -23,7 +23,7 @@ const forced, overdue = 64, 8
 var heap struct {
 	sync.Mutex
 	promised int64 // the sum of the open Claims
-	sample   [5]metrics.Sample
+	sample   [6]metrics.Sample
 	loans    []*Loan
 	watched  bool          // watchHeap is waiting for the next collection
 	tight    atomic.Bool   // at the last reading, live objects took more than half of the limit
@@ -32,7 +32,8 @@ var heap struct {
 }
 
 func init() {
-	for i, name := range []string{"/gc/gomemlimit:bytes", "/gc/heap/live:bytes", "/memory/classes/total:bytes", "/memory/classes/heap/released:bytes", "/memory/classes/heap/free:bytes"} {
+	for i, name := range []string{"/gc/gomemlimit:bytes", "/gc/heap/live:bytes", "/memory/classes/total:bytes", "/memory/classes/heap/released:bytes", "/memory/classes/heap/free:bytes",
+		"/memory/classes/heap/objects:bytes"} {
 		heap.sample[i].Name = name
 	}
 }

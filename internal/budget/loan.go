@@ -27,6 +27,13 @@ func recalled(free int64) int64 { return free - free/4 }
 // lendableHeap returns the size up to which loans may fill the heap. The rest is the collector's headroom.
 func lendableHeap(limit int64) int64 { return limit - limit/4 }
 
+// occupied returns the heap's limit, and how much of it a collection does not free: the live objects, the gaps between
+// objects, and the runtime's own memory. It needs the heap's lock.
+func occupied() (limit, bytes int64) {
+	limit, used, live := usage()
+	return limit, live + max(used-int64(heap.sample[5].Value.Uint64()), 0)
+}
+
 // Lend returns an empty loan from a root account, which may have only one. resize is called with each new size, and must
 // free any excess before it returns. It must not use this package. The loan must be closed.
 func (a *Account) Lend(resize func(bytes int64)) *Loan {
@@ -51,11 +58,11 @@ func (l *Loan) filled() int64 { return max(l.Bytes()-l.empty.Load(), 0) }
 func (l *Loan) Grow(n int64) {
 	heap.Lock()
 	defer heap.Unlock()
-	limit, _, live := usage()
+	limit, taken := occupied()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	a, old := l.account, l.Bytes()
-	size := min(old+min(n, lendableHeap(limit)-live-heap.promised-l.empty.Load()), lendable(a.Limit()-a.Used()))
+	size := min(old+min(n, lendableHeap(limit)-taken-heap.promised-l.empty.Load()), lendable(a.Limit()-a.Used()))
 	if size <= old || a.loan.Load() != l {
 		return
 	}
@@ -116,8 +123,8 @@ func watchHeap() {
 	runtime.AddCleanup(new(*byte), func(struct{}) { // runs after the next collection, which finds the object unreachable
 		heap.Lock()
 		defer heap.Unlock()
-		if limit, _, live := usage(); live > limit-limit/overdue {
-			recallLoans(live - lendableHeap(limit))
+		if limit, taken := occupied(); taken > limit-limit/overdue {
+			recallLoans(taken - lendableHeap(limit))
 		}
 		if heap.watched = false; slices.ContainsFunc(heap.loans, func(l *Loan) bool { return l.Bytes() > 0 }) {
 			watchHeap()

@@ -84,3 +84,24 @@ func TestEmptyLoanIsNoSpareHeap(t *testing.T) {
 	}
 	runtime.KeepAlive(unaccounted)
 }
+
+// Gaps between live objects are no headroom for the collector.
+func TestLoanLeavesRoomBesideFragments(t *testing.T) {
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(256 << 20))
+	objects := make([]*[1 << 10]byte, 100<<10)
+	for i := range objects {
+		objects[i] = new([1 << 10]byte)
+	}
+	for i := range objects {
+		if i%8 != 0 { // one is left in each page
+			objects[i] = nil
+		}
+	}
+	runtime.GC()
+	loan := New(1 << 40).Lend(func(int64) {})
+	defer loan.Close()
+	if loan.Grow(1 << 40); loan.Bytes() > 110<<20 {
+		t.Errorf("borrowed %d MB of a heap of 256 MB, of which 100 MB are in use", loan.Bytes()>>20)
+	}
+	runtime.KeepAlive(objects)
+}
