@@ -3,8 +3,6 @@ package store
 import (
 	"context"
 	"iter"
-	"maps"
-	"slices"
 
 	"datapunk/catalog/desc"
 )
@@ -17,19 +15,25 @@ type Gate interface {
 	Observe(desc.Object)
 }
 
-// Objects iterates over the committed descriptors of all databases and the shared ones. It includes the system's own.
+// Objects iterates over the committed descriptors of all databases and the shared ones. It includes the system's own. It loads
+// one catalog after another, and skips those that cannot be read.
 func (s *Store) Objects() iter.Seq[desc.Object] {
-	s.mu.RLock()
-	states := append(slices.Collect(maps.Values(s.mu.databases)), s.mu.shared)
-	s.mu.RUnlock()
 	return func(yield func(desc.Object) bool) {
-		for _, st := range states {
+		shared := s.latestLoaded(0).shared
+		all := func(st *state) bool {
 			for _, o := range st.objects.all() {
 				if !yield(o) {
-					return
+					return false
 				}
 			}
+			return true
 		}
+		for _, d := range s.Databases(func(*desc.Database, *Summary) bool { return true }) {
+			if latest, err := s.latest(d.OID); err == nil && !all(latest.own) {
+				return
+			}
+		}
+		all(shared)
 	}
 }
 

@@ -20,6 +20,9 @@ func span(database, from, to types.OID) kv.Span {
 	return kv.Span{Start: key(from), End: key(to)}
 }
 
+// spanOf returns the key range of all descriptors of a database.
+func spanOf(database types.OID) kv.Span { return span(database, 0, ^types.OID(0)) }
+
 // rows calls fn for each row of a scan, and closes the scan.
 func rows(ctx context.Context, scan kv.Scanner, fn func(b *kv.Batch, i int) error) error {
 	defer scan.Close()
@@ -42,26 +45,20 @@ func (s *Store) SnapshotAt(ctx context.Context, view kv.View, database types.OID
 	if err != nil {
 		return nil, err
 	}
-	then := &snapshot{version: s.draft(), database: database, own: newState(), shared: now.shared.clone(), builtin: s.builtin}
-	for _, of := range []types.OID{0, database} {
-		err := rows(ctx, view.Scan(span(of, 0, ^types.OID(0)), kv.ScanOptions{}), func(b *kv.Batch, i int) error {
-			o, err := decode(types.OID(binary.BigEndian.Uint32(b.Key(i)[8:])), b.Value(i))
-			switch {
-			case err != nil:
-			case of != 0:
-				desc.UpgradeWholeRows(o, then.own.relation)
-				then.own.put(o)
-				err = s.checkSupported(o)
-			case then.shared.objects.at(o.ID()) == nil && then.shared.names.at(o.Lookup()) == nil:
-				then.shared.put(o)
-			}
-			return err
-		})
-		if err != nil {
-			return nil, err
+	then := &snapshot{version: s.draft(), database: database, shared: now.shared.clone(), builtin: s.builtin}
+	err = rows(ctx, view.Scan(spanOf(0), kv.ScanOptions{}), func(b *kv.Batch, i int) error {
+		c, err := readChange(b.Key(i), b.Value(i))
+		if err == nil && then.shared.objects.at(c.id) == nil && then.shared.names.at(c.object.Lookup()) == nil {
+			then.shared.put(c.object)
 		}
+		return err
+	})
+	if err == nil {
+		then.own, err = s.readState(ctx, view.Scan(spanOf(database), kv.ScanOptions{}), s.checkSupported)
 	}
-	then.own.addSystem(s.system)
+	if err != nil {
+		return nil, err
+	}
 	return then, nil
 }
 

@@ -75,7 +75,7 @@ func (s *Store) Publisher(database types.OID, changes []byte) (func(kv.Timestamp
 		}
 		all[i].object = object
 	}
-	return func(ts kv.Timestamp) { s.publish(database, settled(all, ts)) }, nil
+	return func(ts kv.Timestamp) { s.publish(settled(all, ts)) }, nil
 }
 
 // Touches implements catalog.Writer.

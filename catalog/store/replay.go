@@ -3,10 +3,7 @@ package store
 import (
 	"encoding/binary"
 	"fmt"
-	"maps"
-	"slices"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/kv"
 	"datapunk/types"
@@ -23,16 +20,6 @@ func readChange(key, value []byte) (c change, err error) {
 		c.object, err = decode(c.id.Class, value)
 	}
 	return c, err
-}
-
-// Frozen returns a variant of Latest that keeps returning the catalogs as they are now.
-func (s *Store) Frozen() func(database types.OID) (catalog.Snapshot, error) {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	then := &Store{builtin: s.builtin}
-	then.mu.shared, then.mu.databases, then.mu.version = s.mu.shared, maps.Clone(s.mu.databases), s.mu.version
-	then.mu.changed = maps.Clone(s.mu.changed)
-	return then.Latest
 }
 
 // ReplayedChanges collects the catalog changes of the commits that a follower replays, until they are published.
@@ -52,8 +39,8 @@ func (r *ReplayedChanges) Step(step *kv.Step) error {
 		gate.Observe(c.object)
 	}
 	if stored, ok := c.object.(*desc.Relation); ok && c.id.OID < desc.FirstUser {
-		if i := slices.IndexFunc(r.Store.system, func(o desc.Object) bool { return o.ID() == c.id }); i >= 0 {
-			c.object = granted(r.Store.system[i].(*desc.Relation), stored)
+		if system := r.Store.initial.relation(c.id.OID); system != nil {
+			c.object = granted(system, stored)
 		}
 	}
 	r.changes = append(r.changes, c)
@@ -70,9 +57,9 @@ func (r *ReplayedChanges) Forget() { r.changes = nil }
 // storage whose rows the leader has recounted.
 func (r *ReplayedChanges) Sizes(made func(storage uint32), counted func(storage uint32, rows float64)) {
 	for _, c := range r.changes {
-		before, err := r.Store.Latest(c.database)
-		if err != nil {
-			continue // the database is new
+		before := r.Store.latestLoaded(c.database)
+		if before == nil {
+			continue // its rows are counted when they are needed
 		}
 		switch now := c.object.(type) {
 		case *desc.Relation:
@@ -90,12 +77,8 @@ func (r *ReplayedChanges) Sizes(made func(storage uint32), counted func(storage 
 
 // Publish makes the recorded changes visible to all sessions.
 func (r *ReplayedChanges) Publish() {
-	database := types.OID(0)
-	for _, c := range r.changes { // usually all are in one database, whose state is then copied only once
-		database = max(database, c.database)
-	}
 	r.upgrade()
-	r.Store.publish(database, r.changes)
+	r.Store.publish(r.changes)
 	for _, c := range r.changes {
 		if c.id.Class == desc.ClassDatabase && c.object == nil {
 			r.Store.forget(c.id.OID)
@@ -104,7 +87,7 @@ func (r *ReplayedChanges) Publish() {
 	r.Forget()
 }
 
-// upgrade converts the descriptors that a leader of an earlier version wrote, as Open does.
+// upgrade converts the descriptors that a leader of an earlier version wrote, as a load does.
 func (r *ReplayedChanges) upgrade() {
 	changed := map[[2]types.OID]*desc.Relation{}
 	for _, c := range r.changes {
@@ -117,7 +100,7 @@ func (r *ReplayedChanges) upgrade() {
 			if rel := changed[[2]types.OID{c.database, oid}]; rel != nil {
 				return rel
 			}
-			if before, err := r.Store.latest(c.database); err == nil {
+			if before := r.Store.latestLoaded(c.database); before != nil {
 				return before.Relation(oid)
 			}
 			return nil

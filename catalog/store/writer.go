@@ -95,11 +95,7 @@ func (w *writer) apply(c change) {
 	} else if c.database != w.database {
 		return
 	}
-	if c.object != nil {
-		st.put(c.object)
-	} else {
-		st.remove(c.id)
-	}
+	st.apply(c)
 }
 
 func (w *writer) Dirty() bool { return len(w.changes) > 0 }
@@ -142,7 +138,7 @@ func (w *writer) add(c change) {
 	w.apply(c)
 	if !w.hooked {
 		w.hooked = true
-		w.txn.OnCommit(func(ts kv.Timestamp) { w.store.publish(w.database, settled(w.changes, ts)) })
+		w.txn.OnCommit(func(ts kv.Timestamp) { w.store.publish(settled(w.changes, ts)) })
 	}
 }
 
@@ -327,80 +323,4 @@ func (w *writer) NewOID(ctx context.Context) (types.OID, error) {
 		return kv.Cell{Value: binary.BigEndian.AppendUint32(nil, oid+1)}, nil
 	})
 	return types.OID(oid), err
-}
-
-// Clone copies the objects of one database to another.
-func (s *Store) Clone(ctx context.Context, txn kv.Txn, from catalog.Snapshot, to types.OID, renew func(desc.Object) (desc.Object, error)) error {
-	var changes []change
-	for id, o := range from.(*snapshot).own.objects.all() {
-		// A copy of a subscription would read the same slot as the original.
-		if s.isSystem(o) || id.Class == desc.ClassSubscription || id.Class == desc.ClassSubscribedTable || desc.CommentedClass(id.Class) == desc.ClassSubscription {
-			continue
-		}
-		o, err := renew(o)
-		if err != nil {
-			return err
-		} else if o == nil {
-			continue
-		}
-		value, err := json.Marshal(storedForm(o))
-		if err != nil {
-			return err
-		}
-		if err := write(ctx, txn, objectKey(to, id), value); err != nil {
-			return err
-		}
-		changes = append(changes, change{database: to, id: id, object: o})
-	}
-	txn.OnCommit(func(kv.Timestamp) { s.publish(to, changes) })
-	return nil
-}
-
-func (s *Store) isSystem(o desc.Object) bool {
-	return slices.ContainsFunc(s.system, func(x desc.Object) bool { return x == o })
-}
-
-// DropDatabase removes a dropped database's objects.
-func (s *Store) DropDatabase(ctx context.Context, txn kv.Txn, database types.OID) error {
-	source, err := s.latest(database)
-	if err != nil {
-		return err
-	}
-	for id, o := range source.own.objects.all() {
-		if s.isSystem(o) {
-			continue
-		}
-		if err := write(ctx, txn, objectKey(database, id), nil); err != nil {
-			return err
-		}
-	}
-	txn.OnCommit(func(kv.Timestamp) { s.forget(database) })
-	return nil
-}
-
-func (s *Store) forget(database types.OID) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.mu.databases, database)
-	delete(s.mu.changed, database)
-	s.advance()
-}
-
-// Bootstrap writes the initial objects of a new node, by database. Database 0 has the shared objects.
-func (s *Store) Bootstrap(ctx context.Context, txn kv.Txn, objects map[types.OID][]desc.Object) error {
-	for database, list := range objects {
-		var changes []change
-		for _, o := range list {
-			value, err := json.Marshal(storedForm(o))
-			if err != nil {
-				return err
-			}
-			if err := write(ctx, txn, objectKey(database, o.ID()), value); err != nil {
-				return err
-			}
-			changes = append(changes, change{database: database, id: o.ID(), object: o})
-		}
-		txn.OnCommit(func(kv.Timestamp) { s.publish(database, changes) })
-	}
-	return nil
 }

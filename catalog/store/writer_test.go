@@ -33,7 +33,10 @@ func begin(t *testing.T, db kv.DB) (*Store, kv.Txn) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.publish(desc.PostgresDatabase, nil)
+	s.mu.databases[desc.PostgresDatabase] = &entry{}
+	if _, err := s.Latest(desc.PostgresDatabase); err != nil {
+		t.Fatal(err)
+	}
 	session := db.NewSession()
 	t.Cleanup(session.Close)
 	return s, session.Begin(kv.TxnOptions{})
@@ -95,7 +98,7 @@ func TestAwait(t *testing.T) {
 	if end(); s.Await(ended, version) == nil {
 		t.Error("a version is over without a change")
 	}
-	go s.publish(desc.PostgresDatabase, nil)
+	go s.publish(nil)
 	for range 2 {
 		if err := s.Await(t.Context(), version); err != nil || s.Version() == version {
 			t.Errorf("version %d after %d: %v", s.Version(), version, err)

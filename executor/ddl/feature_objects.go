@@ -11,6 +11,8 @@ import (
 type FeatureObjects interface {
 	// OwnedBy describes a role's objects in the database of a catalog.
 	OwnedBy(c catalog.Snapshot, role types.OID) ([]string, error)
+	// HasKinds reports whether an extension keeps such objects.
+	HasKinds(*desc.Extension) bool
 	// Reassign and DropOwned do their part of REASSIGN OWNED and DROP OWNED.
 	Reassign(from []types.OID, to types.OID) error
 	DropOwned(roles []types.OID) error

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/store"
 	"datapunk/catalog/system"
 	"datapunk/executor/largeobject"
 	"datapunk/internal/pgerr"
@@ -125,26 +126,18 @@ func (x ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 		return nil, err
 	}
 	uses = append(uses, objects...)
+	unrelated := map[types.OID]bool{} // the databases whose catalogs need not be loaded
+	x.env.Catalogs.Databases(func(d *desc.Database, m *store.Summary) bool {
+		unrelated[d.OID] = !slices.Contains(m.Roles, role) && (x.Objects == nil || !m.HasExtension(x.Objects.HasKinds))
+		return false
+	})
 	for o := range snapshot.All(desc.ClassDatabase) {
-		d := o.(*desc.Database)
+		d, n := o.(*desc.Database), 0
 		if d.OID == x.Database {
 			continue
-		}
-		other, err := x.env.Catalogs.Latest(d.OID)
-		if pgerr.Is(err, pgerr.InvalidCatalogName) {
-			continue // the database has just been dropped
-		} else if err == nil {
-			objects, err = x.ownedObjects(other, role)
-		}
-		if err != nil {
-			return nil, err
-		}
-		n := len(objects)
-		for o := range other.LocalObjects() {
-			for named := range desc.RolesOf(o) {
-				if named == role {
-					n++
-				}
+		} else if !unrelated[d.OID] {
+			if n, err = x.countInDatabase(d.OID, role); err != nil {
+				return nil, err
 			}
 		}
 		if err := x.largeObjectsOf([]types.OID{role}, d.OID, func(types.OID, *largeobject.Head) error {
@@ -161,6 +154,26 @@ func (x ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 		}
 	}
 	return uses, nil
+}
+
+// countInDatabase returns how many objects of another database, besides large ones, depend on a role.
+func (x ownerDDL) countInDatabase(database, role types.OID) (int, error) {
+	other, err := x.env.Catalogs.Latest(database)
+	if pgerr.Is(err, pgerr.InvalidCatalogName) {
+		return 0, nil // it has just been dropped
+	} else if err != nil {
+		return 0, err
+	}
+	objects, err := x.ownedObjects(other, role)
+	n := len(objects)
+	for o := range other.LocalObjects() {
+		for named := range desc.RolesOf(o) {
+			if named == role {
+				n++
+			}
+		}
+	}
+	return n, err
 }
 
 // reassignOwned runs REASSIGN OWNED.

@@ -12,6 +12,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
 	"datapunk/kv"
@@ -141,8 +142,10 @@ func (x tablespaceDDL) dropTablespace(u *logical.DropTablespace) error {
 		return err
 	}
 	full := false
-	for o := range x.Writer.Snapshot().All(desc.ClassDatabase) {
-		d := o.(*desc.Database)
+	uses := func(d *desc.Database, m *store.Summary) bool {
+		return d.Space == t.OID || slices.Contains(m.Tablespaces, t.OID)
+	}
+	for _, d := range x.env.Catalogs.Databases(uses) {
 		catalog, err := x.env.Catalogs.Latest(d.OID)
 		if err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/executor/ddl"
 	"datapunk/executor/op"
 	"datapunk/ext"
@@ -174,6 +175,8 @@ type Host interface {
 	ext.Host
 	// Routed returns the data of all Raft groups.
 	Routed() kv.DB
+	// Catalogs returns the catalogs of all databases. Work on all of them should start from its Databases, and so load few.
+	Catalogs() *store.Store
 	// Memory returns the budget of all statements.
 	Memory() *budget.Account
 	// SQLPorts returns the TCP ports on which the node accepts SQL connections.

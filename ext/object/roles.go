@@ -63,6 +63,12 @@ func (x Roles) OwnedBy(c catalog.Snapshot, role types.OID) (uses []string, err e
 	return slices.Compact(uses), err
 }
 
+// HasKinds implements ddl.FeatureObjects.
+func (Roles) HasKinds(installed *desc.Extension) bool {
+	e := ext.Find(installed.Name)
+	return e != nil && e.Kinds != nil
+}
+
 // Reassign implements ddl.FeatureObjects.
 func (x Roles) Reassign(from []types.OID, to types.OID) error {
 	src, err := Current(x.Session)

@@ -2,6 +2,8 @@ package column
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -97,6 +99,13 @@ func (t *Tables) Storages() (list []kv.StorageID) {
 		list = append(list, table.Storages()...)
 	}
 	return list
+}
+
+// RowStorages lists the storages of the tables that have or had segments.
+func (t *Tables) RowStorages() []kv.StorageID {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return slices.Collect(maps.Keys(t.of))
 }
 
 var storeSerials atomic.Uint64

@@ -143,6 +143,15 @@ func (c *Cache[K, V]) Delete(key K) {
 	}
 }
 
+// DeleteFunc removes the keys that meet a condition.
+func (c *Cache[K, V]) DeleteFunc(del func(K) bool) {
+	for key := range c.entries {
+		if del(key) {
+			c.Delete(key)
+		}
+	}
+}
+
 func (c *Cache[K, V]) release(value V) {
 	if c.Release != nil {
 		c.Release(value)

@@ -20,6 +20,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"datapunk/ext"
@@ -42,6 +43,9 @@ type Options struct {
 	Sources func() ([]Source, error)
 	// Load returns the jobs of a source.
 	Load func(context.Context, Source) ([]ext.Job, error)
+	// Idle, if not nil, reports whether nobody has used a source's database lately. Its jobs are then not loaded again, so that it is
+	// woken only when one is due.
+	Idle func(Source) bool
 	// Refusal, if not nil, returns why a job's owner may not run it now, or "". It is called every second for each job.
 	Refusal func(ext.JobKey, *ext.Job) string
 	Logf    func(format string, args ...any)
@@ -62,7 +66,9 @@ type Runner struct {
 	store   store
 	reload  chan struct{}
 	wait    sync.WaitGroup
-	vacated sync.Map // database OID → time.Time; see Vacate
+	loaded  map[Source]bool // by the last reconcile; only the supervisor uses it
+	refresh atomic.Bool     // the next reconcile must load the idle sources too
+	vacated sync.Map        // database OID → time.Time; see Vacate
 
 	mu struct {
 		sync.Mutex
@@ -109,14 +115,17 @@ func (r *Runner) start(initial []Source) {
 
 // Reload implements ext.JobRunner.
 func (r *Runner) Reload() {
-	r.Refresh()
+	background.Wake(r.reload)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.start(nil)
 }
 
-// Refresh is Reload for a runner that has started. It starts none.
-func (r *Runner) Refresh() { background.Wake(r.reload) }
+// Refresh loads the jobs of all sources again, including the idle ones, if the runner has started.
+func (r *Runner) Refresh() {
+	r.refresh.Store(true)
+	background.Wake(r.reload)
+}
 
 // sleep waits for a duration, a signal or the end of ctx, and reports whether the signal came.
 func (r *Runner) sleep(ctx context.Context, d time.Duration, wake chan struct{}) bool {
@@ -137,7 +146,10 @@ func (r *Runner) supervise(ctx context.Context, initial []Source) {
 	var due time.Time
 	for asked := true; ctx.Err() == nil; asked = r.sleep(ctx, time.Second, r.reload) {
 		sources, err := r.Sources()
-		if !r.checkOwners() && !asked && r.Clock.Now().Before(due) && (err != nil || slices.Equal(sources, known)) {
+		ownersChanged := r.checkOwners()
+		if r.refresh.Swap(false) || ownersChanged {
+			r.loaded = nil
+		} else if !asked && r.Clock.Now().Before(due) && (err != nil || slices.Equal(sources, known)) {
 			continue
 		}
 		if err == nil {
@@ -176,8 +188,13 @@ func (r *Runner) reconcile(ctx context.Context, sources []Source, initial *[]Sou
 		return err
 	}
 	defined, unknown := map[ext.JobKey]bool{}, map[ext.JobKey]bool{}
+	loaded, idle := map[Source]bool{}, map[ext.JobKey]bool{}
 	for _, source := range sources {
 		key := ext.JobKey{Database: uint32(source.Database.OID), Extension: uint32(source.Extension.OID)}
+		if r.loaded[source] && r.Idle != nil && r.Idle(source) {
+			loaded[source], idle[key] = true, true
+			continue
+		}
 		limited, cancel := context.WithTimeout(ctx, loadTimeout)
 		jobs, err := r.Load(background.Mark(limited), source)
 		if cancel(); err != nil {
@@ -190,12 +207,15 @@ func (r *Runner) reconcile(ctx context.Context, sources []Source, initial *[]Sou
 			r.define(ctx, key, job, cmp.Or(stored[key], &state{Extension: source.Extension.Name}), slices.Contains(*initial, source))
 		}
 		*initial = slices.DeleteFunc(*initial, func(s Source) bool { return s == source })
+		loaded[source] = true
 	}
+	r.loaded = loaded
 	r.mu.Lock()
 	r.mu.unloaded = slices.Collect(maps.Keys(unknown))
 	r.mu.Unlock()
 	gone := func(k ext.JobKey) bool {
-		return !defined[k] && !unknown[ext.JobKey{Database: k.Database, Extension: k.Extension}]
+		source := ext.JobKey{Database: k.Database, Extension: k.Extension}
+		return !defined[k] && !unknown[source] && !idle[source]
 	}
 	removed := r.takeWorkers(gone)
 	for _, w := range removed { // all at once, or waiting jobs would start in the slots of the cancelled ones

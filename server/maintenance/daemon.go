@@ -15,6 +15,7 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/shard"
 	"datapunk/kv/txn"
+	"datapunk/types"
 )
 
 // Daemon has the background loops of maintenance. The node runs each in a goroutine, until its context ends.
@@ -61,6 +62,7 @@ func awaitIdle(ctx context.Context, c clock.Clock, every time.Duration, round ti
 func (s *Daemon) Autovacuum(ctx context.Context) {
 	ctx = background.Mark(ctx)
 	every := min(autovacuumInterval, s.Naptime)
+	var swept uint64 // the catalog's version at the last call of forgetDropped
 	for round := s.Node.Clock.Now().Add(every); ; {
 		s.Migrate(ctx)
 		due, stop := s.Node.Clock.After(round.Sub(s.Node.Clock.Now()))
@@ -85,8 +87,7 @@ func (s *Daemon) Autovacuum(ctx context.Context) {
 		if err != nil {
 			continue
 		}
-		for o := range shared.All(desc.ClassDatabase) {
-			d := o.(*desc.Database)
+		for _, d := range s.Node.Catalog.Loaded() {
 			if d.NoConnect || !s.Node.NeedsAutovacuum(d.OID) {
 				continue
 			}
@@ -103,7 +104,12 @@ func (s *Daemon) Autovacuum(ctx context.Context) {
 		if err := s.Node.DropSegments(ctx); err != nil && ctx.Err() == nil {
 			s.Logf("dropping column segments: %v", err)
 		}
-		s.forgetDropped()
+		s.Node.Catalog.Expire(s.Node.Clock.Now())
+		if version := s.Node.Catalog.Version(); version != swept {
+			swept = version
+			s.forgetDropped()
+		}
+		_ = s.Node.Catalog.SaveSummaries(ctx, false) // a failure only slows the next start
 	}
 }
 
@@ -170,12 +176,14 @@ func (s *Daemon) forgetDropped() {
 		return
 	}
 	storages, relations, functions := map[uint32]bool{}, map[tally.ID]bool{}, map[tally.ID]bool{}
-	for d := range shared.All(desc.ClassDatabase) {
-		database := d.ID().OID
+	loaded := map[types.OID]bool{}
+	for _, d := range s.Node.Catalog.Loaded() {
+		database := d.OID
 		snapshot, err := s.Node.Catalog.Latest(database)
 		if err != nil {
 			return
 		}
+		loaded[database] = true
 		for o := range snapshot.All(desc.ClassRelation) {
 			storages[o.(*desc.Relation).Storage], relations[tally.ID{Database: database, Relation: o.ID().OID}] = true, true
 		}
@@ -183,7 +191,13 @@ func (s *Daemon) forgetDropped() {
 			functions[tally.ID{Database: database, Relation: o.ID().OID}] = true
 		}
 	}
+	for storage := range s.Node.Catalog.DatabasesOf(s.Node.Tables.Rows.NotEmpty()) {
+		storages[storage] = true
+	}
 	s.RetainStorages(storages)
-	s.Node.Stats.Tally.Forget(func(id tally.ID) bool { return !relations[id] })
-	s.Node.Stats.Tally.ForgetCalls(func(id tally.ID) bool { return !functions[id] })
+	known := func(database types.OID) bool {
+		return loaded[database] || shared.Get(desc.ClassDatabase, database) == nil
+	}
+	s.Node.Stats.Tally.Forget(func(id tally.ID) bool { return !relations[id] && known(id.Database) })
+	s.Node.Stats.Tally.ForgetCalls(func(id tally.ID) bool { return !functions[id] && known(id.Database) })
 }

@@ -37,8 +37,7 @@ func (s *Daemon) mergeRound(ctx context.Context, passes mergePasses) mergePasses
 	if err != nil {
 		return nil
 	}
-	for o := range shared.All(desc.ClassDatabase) {
-		d := o.(*desc.Database)
+	for _, d := range s.Node.Catalog.Loaded() {
 		if d.NoConnect {
 			continue
 		}

@@ -49,14 +49,12 @@ func (s *Daemon) mergeDue(ctx context.Context, due map[inverted.Ref]inverted.Wor
 	}
 }
 
-// addListIndexes adds all indexes that have posting lists.
+// addListIndexes adds the indexes of the loaded catalogs that have posting lists.
 func (e *Node) addListIndexes(due map[inverted.Ref]inverted.Work) {
-	shared, err := e.Catalog.Latest(0)
-	if err != nil || e.Follows() {
+	if e.Follows() {
 		return
 	}
-	for o := range shared.All(desc.ClassDatabase) {
-		d := o.(*desc.Database)
+	for _, d := range e.Catalog.Loaded() {
 		snapshot, err := e.Catalog.Latest(d.OID)
 		if err != nil || d.NoConnect {
 			continue

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -18,6 +19,7 @@ import (
 	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
+	"datapunk/internal/sliceutil"
 	"datapunk/internal/threshold"
 	"datapunk/kv"
 	"datapunk/kv/shard"
@@ -415,8 +417,17 @@ func (e *Node) dropUnwanted(ctx context.Context, group kv.GroupID, db kv.DB, tab
 	if len(remembered) == 0 {
 		return nil
 	}
+	version := e.Catalog.Version()
+	if err := e.Catalog.LoadUnsummarized(); err != nil {
+		return err
+	}
 	owners := e.Stats.StorageOwners()
+	unloaded := e.Catalog.DatabasesOf(sliceutil.Map(slices.Collect(maps.Keys(remembered)), func(id kv.StorageID) uint32 { return uint32(id) }))
+	settled := version == e.Catalog.Version() // else a catalog that was loaded meanwhile may be in neither
 	for rows, since := range remembered {
+		if _, there := owners[rows]; !there && (!settled || unloaded[uint32(rows)] != 0) {
+			continue
+		}
 		wanted, scope := false, kv.SnapshotScope(0)
 		if owner, there := owners[rows]; there {
 			if snapshot, err := e.Catalog.Latest(owner.Database); err == nil {

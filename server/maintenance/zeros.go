@@ -2,10 +2,12 @@ package maintenance
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/executor/distribution"
 	"datapunk/executor/table"
 	"datapunk/index/column"
@@ -47,17 +49,25 @@ func (e *Node) withholdOldSegments(ctx context.Context) error {
 	}
 	txn, end := kv.Begin(e.DB, kv.TxnOptions{ReadOnly: true})
 	defer end()
-	for rows, owner := range e.Stats.StorageOwners() {
-		t := e.Segments.Newest(rows)
-		if t == nil {
-			continue
+	var suspects []uint32
+	for _, rows := range e.Segments.RowStorages() {
+		if t := e.Segments.Newest(rows); t != nil && t.MayBeOf05(ctx, txn) {
+			suspects = append(suspects, uint32(rows))
 		}
-		snapshot, err := e.Catalog.Latest(owner.Database)
+	}
+	if suspects == nil {
+		return nil
+	}
+	owners := slices.Collect(maps.Values(e.Catalog.DatabasesOf(suspects)))
+	for _, d := range e.Catalog.Databases(func(d *desc.Database, _ *store.Summary) bool { return slices.Contains(owners, d.OID) }) {
+		snapshot, err := e.Catalog.Latest(d.OID)
 		if err != nil {
 			return err
 		}
-		if r := snapshot.Relation(owner.Relation); AffectedColumns(snapshot, r) != nil && !distribution.Placed(e.DB, r) && t.MayBeOf05(ctx, txn) {
-			e.Segments.Withhold(rows)
+		for _, rows := range suspects {
+			if r := snapshot.RelationByStorage(rows); r != nil && AffectedColumns(snapshot, r) != nil && !distribution.Placed(e.DB, r) {
+				e.Segments.Withhold(kv.StorageID(rows))
+			}
 		}
 	}
 	return nil

@@ -13,7 +13,7 @@ import (
 
 // openExtensions gives the engine its extension host.
 func (s *service) openExtensions() {
-	s.extensions = exthost.New(exthost.Options{DB: s.db, Routed: s.routed, Clock: s.clock, Monitor: monitor{s}, Catalog: s.engine.Catalog.Latest,
+	s.extensions = exthost.New(exthost.Options{DB: s.db, Routed: s.routed, Clock: s.clock, Monitor: monitor{s}, Catalog: s.engine.Catalog,
 		Setting: s.configuration.Setting, Log: s.journal.Recent, Logf: s.journal.Printf, Open: s.openBackground, Certificate: s.Certificate,
 		OpenClient: s.openForRoute, Memory: s.engine.Memory, SQLPorts: s.sqlPorts(), TrustsLoopback: s.trustsLoopback})
 	s.engine.Host, s.sessions.Extensions = s.extensions, s.extensions

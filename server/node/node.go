@@ -252,6 +252,7 @@ func newEngine(ctx context.Context, db kv.DB, c clock.Clock, o config.Options) (
 	if err != nil {
 		return nil, err
 	}
+	catalog.SetCapacity(memoryOf(o).Catalogs())
 	if err := upgrade.CheckCatalogOmitted(catalog); err != nil {
 		return nil, err
 	}
@@ -262,6 +263,7 @@ func newEngine(ctx context.Context, db kv.DB, c clock.Clock, o config.Options) (
 		if catalog, err = store.Open(ctx, db, system.Objects(), system.Domains()...); err != nil {
 			return nil, err
 		}
+		catalog.SetCapacity(memoryOf(o).Catalogs())
 	}
 	if err := offline.CheckLocale(catalog, o, locale); err != nil {
 		return nil, err

@@ -37,7 +37,7 @@ func openOffline(ctx context.Context, o config.Options, shadow bool) (*txn.DB, *
 	}
 	engine, err := newEngine(ctx, db, clockOf(o), o)
 	if err == nil {
-		err = cmp.Or(engine.Maintenance.ReadSegments(ctx), (&service{db: db, engine: engine}).limits(o))
+		err = cmp.Or(engine.Catalog.LoadUnsummarized(), engine.Maintenance.ReadSegments(ctx), (&service{db: db, engine: engine}).limits(o))
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, db.Close())

@@ -64,6 +64,9 @@ func (n *Node) Overtaken() *op.Overtaken { return &n.service.Load().engine.Overt
 // Memory is the account of what statements hold.
 func (n *Node) Memory() *budget.Account { return n.service.Load().engine.Memory }
 
+// LoadedCatalogs is the number of databases whose catalogs are in memory.
+func (n *Node) LoadedCatalogs() int { return len(n.service.Load().engine.Catalog.Loaded()) }
+
 // Spread is how many scans went to several goroutines.
 func (n *Node) Spread() int64 { return n.service.Load().engine.Workers.Grants() }
 
@@ -130,6 +133,7 @@ func (s *service) resize(root fs.FS) {
 	s.engine.Maintenance.CacheColumns(m.Columns)
 	c.columns.Store(&s.engine.Maintenance.Segments.Cache)
 	s.caches.SetDefaults(cachecontrol.Sizes{Rows: m.Rows, Blocks: cmp.Or(s.options.Cache, m.Blocks)})
+	s.caches.SetCatalogCapacity(m.Catalogs())
 	s.caches.Apply()
 	_ = s.raftGroups.EachStore(s.living, func(_ context.Context, store *raftgroup.Store) error { // a closed one gets its sizes when it opens
 		store.ResizeCaches(cmp.Or(s.options.Cache, m.Blocks), m.Rows)

@@ -109,6 +109,12 @@ func (s *service) open(follows bool) (err error) {
 	if s.engine, err = newEngine(ctx, s.routed, s.clock, s.options); err != nil {
 		return err
 	}
+	if err := s.engine.Catalog.ReadSummaries(ctx); err != nil {
+		s.journal.Printf("could not read the summaries of databases: %v", err)
+	}
+	if err := s.engine.Catalog.LoadUnsummarized(); err != nil {
+		return err
+	}
 	if err := upgrade.RaiseFormatForDatabases(s.db, s.engine.Catalog.Latest); err != nil {
 		return err
 	}
@@ -274,6 +280,7 @@ func (s *service) Close(rest func()) error {
 	s.extensions.Close()
 	s.endArchive()
 	s.peerCaches.close()
+	_ = s.engine.Catalog.SaveSummaries(context.WithoutCancel(s.ctx), true) // a failure only slows the next start
 	s.routed.Detach()
 	if rest != nil {
 		rest()

@@ -133,6 +133,9 @@ func (e *Engine) DropOrphans(ctx context.Context) error { return e.orphans.Drop(
 func (e *Engine) Init() *Engine {
 	e.load.After = e.after
 	e.plans.Now = func() time.Time { return time.UnixMicro(int64(e.Now())) } // only differences matter
+	if e.Catalog != nil {
+		e.Catalog.OnEviction = e.plans.DropDatabase
+	}
 	e.tables = tablestats.Node{DB: e.DB, Catalog: e.Catalog, Segments: &e.Maintenance.Segments}
 	e.stats = stats.Node{DB: e.DB, Catalog: e.Catalog, Tables: &e.tables, Now: e.Now, Start: e.Start}
 	e.Maintenance = maintenance.Node{DB: e.DB, Catalog: e.Catalog, Tables: &e.tables, Stats: &e.stats, Configuration: e, Now: e.Now,

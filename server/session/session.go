@@ -80,33 +80,35 @@ type Session struct {
 	envs envs
 	txnState
 
-	engine       *Engine
-	kind         string     // the backend type, such as login.ClientBackend
-	standIn      *desc.Role // replaces login as session_user; see StandInForOwners
-	acting       string     // while it runs as another role: asDefiner or restricted; otherwise ""
-	unforced     bool       // table owners bypass row security, even if it is forced
-	results      client.Results
-	log          logState
-	explained    *distsql.Explain // the EXPLAIN ANALYZE whose query runs, or nil
-	bound        *Portal          // the parameters for the starting utility statement; see takeBound
-	format       format.Context
-	notices      message.Queue
-	style        datetime.Style
-	random       *rand.Rand // replaced by setseed
-	lifts        lifts
-	latest       store.LatestCache // cleared with each transaction, so that an idle session keeps no old catalog
-	referenced   referencedTables
-	settingsNow  current
-	plans        planning
-	hinting      hinting.State
-	interrupt    *interrupt.Context
-	memory       *budget.Account
-	files        spill.Files // temporary files
-	login        *desc.Role  // as authenticated
-	refilling    types.OID   // the owner of a table whose rows are being restored, during which NOT VALID checks are skipped; else 0
-	onKeepalives func(Keepalives)
-	tally        *tally.Session
-	postings     *inverted.Writer // see postingWriter
+	engine    *Engine
+	kind      string     // the backend type, such as login.ClientBackend
+	standIn   *desc.Role // replaces login as session_user; see StandInForOwners
+	acting    string     // while it runs as another role: asDefiner or restricted; otherwise ""
+	unforced  bool       // table owners bypass row security, even if it is forced
+	results   client.Results
+	log       logState
+	explained *distsql.Explain // the EXPLAIN ANALYZE whose query runs, or nil
+	bound     *Portal          // the parameters for the starting utility statement; see takeBound
+	format    format.Context
+	notices   message.Queue
+	style     datetime.Style
+	random    *rand.Rand // replaced by setseed
+	lifts     lifts
+	latest    store.LatestCache // cleared with each transaction, so that an idle session keeps no old catalog
+	// releaseCatalog lets the database's catalog be evicted.
+	releaseCatalog func()
+	referenced     referencedTables
+	settingsNow    current
+	plans          planning
+	hinting        hinting.State
+	interrupt      *interrupt.Context
+	memory         *budget.Account
+	files          spill.Files // temporary files
+	login          *desc.Role  // as authenticated
+	refilling      types.OID   // the owner of a table whose rows are being restored, during which NOT VALID checks are skipped; else 0
+	onKeepalives   func(Keepalives)
+	tally          *tally.Session
+	postings       *inverted.Writer // see postingWriter
 
 	several bool                     // within a simple query of several statements
 	calls   *call.Stack              // the active routines
@@ -301,6 +303,7 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.TooManyConnections, Message: full}
 	}
 	e.mu.sessions[s.env.PID] = s
+	s.releaseCatalog = e.Catalog.Use(db.OID, kind == login.ClientBackend)
 	e.mu.counts[kind]++
 	e.sessionCount.Store(int64(len(e.mu.sessions)))
 	s.tally.Began()
@@ -436,6 +439,10 @@ func (s *Session) leave() {
 		delete(s.engine.mu.sessions, s.env.PID)
 		s.engine.mu.closedPlans.add(&s.lifts.counts)
 		s.engine.mu.Unlock()
+		if release := s.releaseCatalog; release != nil {
+			s.releaseCatalog = nil
+			release()
+		}
 	}()
 	defer s.env.Locker.Close()
 	s.backend.FlushStatements()

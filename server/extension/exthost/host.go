@@ -2,16 +2,19 @@
 package exthost
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/store"
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/ext/object"
@@ -31,7 +34,7 @@ type Options struct {
 	Memory  *budget.Account // of all statements
 	Clock   clock.Clock
 	Monitor ext.Monitor
-	Catalog func(database types.OID) (catalog.Snapshot, error) // the latest one; 0 for the shared objects
+	Catalog *store.Store
 	Setting func(name string) string
 	Log     func() []*ext.LogEntry
 	Logf    func(format string, args ...any)
@@ -56,7 +59,8 @@ type Host struct {
 // New returns the host of an open store. It starts nothing.
 func New(o Options) *Host {
 	h := &Host{options: o}
-	h.Runner = jobs.New(jobs.Options{DB: o.DB, Clock: o.Clock, Sources: h.jobSources, Load: h.loadJobs, Refusal: h.jobRefusal, Logf: o.Logf})
+	h.Runner = jobs.New(jobs.Options{DB: o.DB, Clock: o.Clock, Sources: h.jobSources, Load: h.loadJobs, Idle: h.idleSource,
+		Refusal: h.jobRefusal, Logf: o.Logf})
 	return h
 }
 
@@ -68,6 +72,9 @@ var (
 
 // Routed implements engine.Host.
 func (h *Host) Routed() kv.DB { return h.options.Routed }
+
+// Catalogs implements engine.Host.
+func (h *Host) Catalogs() *store.Store { return h.options.Catalog }
 
 // Memory implements engine.Host.
 func (h *Host) Memory() *budget.Account { return h.options.Memory }
@@ -93,7 +100,7 @@ func (h *Host) Monitor() ext.Monitor { return h.options.Monitor }
 
 // Catalog implements ext.Host.
 func (h *Host) Catalog(database string) (catalog.Snapshot, error) {
-	shared, err := h.options.Catalog(0)
+	shared, err := h.options.Catalog.Latest(0)
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +108,7 @@ func (h *Host) Catalog(database string) (catalog.Snapshot, error) {
 	if db == nil {
 		return nil, pgerr.Newf(pgerr.InvalidCatalogName, "database %q does not exist", database)
 	}
-	return h.options.Catalog(db.OID)
+	return h.options.Catalog.Latest(db.OID)
 }
 
 // Certificate implements ext.Host.
@@ -145,40 +152,52 @@ func (h *Host) Close() {
 }
 
 // jobSources lists the installed extensions that have jobs. Templates and databases that take no connections run none.
-func (h *Host) jobSources() (list []jobs.Source, err error) {
-	shared, err := h.options.Catalog(0)
+func (h *Host) jobSources() (list []jobs.Source, _ error) {
+	add := func(db *desc.Database, installed *desc.Extension) {
+		// A branch must not repeat the effects of its parent's jobs.
+		if e := ext.Find(installed.Name); e != nil && e.Jobs != nil && !db.Template && !db.NoConnect && db.Root == 0 {
+			list = append(list, jobs.Source{Database: ext.Name{OID: db.OID, Name: db.Name}, Extension: ext.Name{OID: installed.OID, Name: installed.Name}})
+		}
+	}
+	others := h.options.Catalog.Databases(func(db *desc.Database, m *store.Summary) bool {
+		for _, installed := range m.Extensions {
+			add(db, installed)
+		}
+		return false
+	})
+	for _, db := range others {
+		snapshot, err := h.options.Catalog.Latest(db.OID)
+		if pgerr.Is(err, pgerr.UndefinedDatabase) {
+			continue // dropped meanwhile
+		} else if err != nil {
+			return nil, err
+		}
+		for o := range snapshot.All(desc.ClassExtension) {
+			add(db, o.(*desc.Extension))
+		}
+	}
+	if list == nil {
+		return nil, nil
+	}
+	slices.SortStableFunc(list, func(a, b jobs.Source) int { return cmp.Compare(a.Database.OID, b.Database.OID) })
+	state, err := identity.Load(h.options.DB)
 	if err != nil {
 		return nil, err
 	}
-	restored := sync.OnceValues(func() (identity.State, error) { return identity.Load(h.options.DB) })
-	for o := range shared.All(desc.ClassDatabase) {
-		db := o.(*desc.Database)
-		if db.Template || db.NoConnect || db.Root != 0 { // a branch must not repeat the effects of its parent's jobs
-			continue
-		}
-		snapshot, err := h.options.Catalog(db.OID)
-		if err != nil {
-			continue // dropped meanwhile
-		}
-		for o := range snapshot.All(desc.ClassExtension) {
-			installed := o.(*desc.Extension)
-			if e := ext.Find(installed.Name); e == nil || e.Jobs == nil {
-				continue
-			}
-			source := jobs.Source{Database: ext.Name{OID: db.OID, Name: db.Name}, Extension: ext.Name{OID: installed.OID, Name: installed.Name}}
-			if state, err := restored(); err != nil {
-				return nil, err
-			} else if state.Paused(installed.OID) || state.Fenced != "" {
-				source.Paused = "this node is a restored copy or fenced; CALL datapunk.activate() if it replaces the original"
-			}
-			list = append(list, source)
+	for i := range list {
+		if state.Paused(list[i].Extension.OID) || state.Fenced != "" {
+			list[i].Paused = "this node is a restored copy or fenced; CALL datapunk.activate() if it replaces the original"
 		}
 	}
 	return list, nil
 }
 
+func (h *Host) idleSource(source jobs.Source) bool {
+	return h.options.Catalog.Idle(source.Database.OID)
+}
+
 func (h *Host) loadJobs(ctx context.Context, source jobs.Source) ([]ext.Job, error) {
-	c, err := h.options.Catalog(source.Database.OID)
+	c, err := h.options.Catalog.Latest(source.Database.OID)
 	if err == nil {
 		err = ext.CheckMigrated(c, source.Extension.Name)
 	}
@@ -197,7 +216,7 @@ func (h *Host) loadJobs(ctx context.Context, source jobs.Source) ([]ext.Job, err
 
 // jobRefusal implements jobs.Options.Refusal.
 func (h *Host) jobRefusal(key ext.JobKey, job *ext.Job) string {
-	shared, err := h.options.Catalog(0)
+	shared, err := h.options.Catalog.Latest(0)
 	if err != nil {
 		return err.Error()
 	}

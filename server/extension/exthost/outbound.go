@@ -49,7 +49,7 @@ func (h *Host) allowed(role types.OID) (list outbound.AllowList, superuser bool,
 	if h.options.Isolated {
 		return nil, false, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "a copy that is being checked cannot call other servers")
 	}
-	shared, err := h.options.Catalog(0)
+	shared, err := h.options.Catalog.Latest(0)
 	if err != nil {
 		return nil, false, err
 	}

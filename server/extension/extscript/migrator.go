@@ -48,16 +48,25 @@ func (s *Migrator) Failed() []FailedMigration {
 	return nil
 }
 
-// Run updates what earlier versions have stored for extensions. It visits all databases each time, since a branch of
+// Run updates what earlier versions have stored for extensions. It looks at all databases each time, since a branch of
 // an old commit or a restored database brings the old state back.
 func (s *Migrator) Run(ctx context.Context) {
 	var failed []FailedMigration
-	if shared, err := s.Catalog.Latest(0); err == nil && !s.Follows() {
-		for o := range shared.All(desc.ClassDatabase) {
-			failed = append(failed, s.migrateDatabase(ctx, o.(*desc.Database))...)
+	if !s.Follows() {
+		for _, d := range s.candidates() {
+			failed = append(failed, s.migrateDatabase(ctx, d)...)
 		}
 	}
 	s.failed.Store(&failed)
+}
+
+// candidates returns the loaded databases, and the others that have an extension of an earlier version.
+func (s *Migrator) candidates() []*desc.Database {
+	outdated := func(e *desc.Extension) bool {
+		registered := ext.Find(e.Name)
+		return registered != nil && (e.Migrations < len(registered.Migrations) || !e.NoDefaultGrants && registered.Kinds != nil)
+	}
+	return s.Catalog.Databases(func(_ *desc.Database, m *store.Summary) bool { return m.HasExtension(outdated) })
 }
 
 // startupMigrationTimeout limits how long migrations delay the start. Those that remain run in the background.
@@ -65,12 +74,8 @@ const startupMigrationTimeout = 30 * time.Second
 
 // RunRequired migrates the extensions before clients connect, if one of them would refuse to work until then.
 func (s *Migrator) RunRequired(ctx context.Context) {
-	shared, err := s.Catalog.Latest(0)
-	if err != nil {
-		return
-	}
-	for d := range shared.All(desc.ClassDatabase) {
-		c, err := s.Catalog.Latest(d.ID().OID)
+	for _, d := range s.candidates() {
+		c, err := s.Catalog.Latest(d.OID)
 		if err == nil && slices.ContainsFunc(ext.All(), func(e *ext.Extension) bool { return e.RequiredMigrations > 0 && ext.CheckMigrated(c, e.Name) != nil }) {
 			ctx, cancel := context.WithTimeout(ctx, startupMigrationTimeout)
 			s.Run(ctx)

@@ -87,6 +87,7 @@ var SystemObjects = Objects{
 	{Storage: largeobject.Storage, Kind: System, Name: "the large objects"},
 	{Storage: column.Directory, Kind: System, Name: "the directory of column segments"},
 	{Storage: store.OriginStorage, Kind: System, Name: "the replication origins"},
+	{Storage: store.SummaryStorage, Kind: System, Name: "the summaries of databases"},
 	{Storage: store.BuildStorage, Kind: System, Name: "the checkpoints of index builds"},
 	{Storage: store.HistoryStorage, Kind: System, Name: "the DDL history"},
 }

@@ -32,7 +32,7 @@ func (open Opener) directory(ctx context.Context, dir string, shadow bool) (*txn
 // monitor, and opens neither sessions nor connections.
 func isolatedHost(e *session.Engine) *exthost.Host {
 	refusal := &pgerr.Error{Severity: "FATAL", Code: pgerr.CannotConnectNow, Message: "a copy that is being checked accepts no sessions"}
-	return exthost.New(exthost.Options{Isolated: true, DB: e.DB, Clock: clock.Wall{}, Catalog: e.Catalog.Latest, Setting: e.Configuration.Setting,
+	return exthost.New(exthost.Options{Isolated: true, DB: e.DB, Clock: clock.Wall{}, Catalog: e.Catalog, Setting: e.Configuration.Setting,
 		Log: func() []*ext.LogEntry { return nil }, Logf: func(string, ...any) {}, Certificate: func() *tls.Certificate { return nil },
 		Open:       func(ext.Login) (exthost.Session, error) { return nil, refusal },
 		OpenClient: func(string, ext.Name, string) (exthost.Session, error) { return nil, refusal }})

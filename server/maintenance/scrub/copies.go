@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/executor/distribution"
 	"datapunk/executor/verify"
 	"datapunk/index/column"
@@ -45,19 +46,23 @@ type progress struct {
 // recheckNaps is the least time between two passes over a copy, in multiples of autovacuum_naptime.
 const recheckNaps = 60
 
-// tables yields the permanent and unlogged relations that store rows, in all databases.
+// tables yields the permanent and unlogged relations that store rows, in all databases. That loads every catalog.
 func (s *Scrubber) tables() iter.Seq[subject] {
+	return s.tablesOf(s.Node.Catalog.Databases(func(*desc.Database, *store.Summary) bool { return true }))
+}
+
+// tablesOf is tables for some databases.
+func (s *Scrubber) tablesOf(databases []*desc.Database) iter.Seq[subject] {
 	return func(yield func(subject) bool) {
-		shared, _ := s.Node.Catalog.Latest(0) // only a database can be missing
-		for d := range shared.All(desc.ClassDatabase) {
-			snapshot, err := s.Node.Catalog.Latest(d.ID().OID)
+		for _, d := range databases {
+			snapshot, err := s.Node.Catalog.Latest(d.OID)
 			if err != nil {
 				continue
 			}
 			for o := range snapshot.All(desc.ClassRelation) {
 				r := o.(*desc.Relation)
 				if r.OID >= desc.FirstUser && r.HasRows() && r.Storage != 0 && r.Partition == nil && r.Persistence != desc.Temp &&
-					!yield(subject{d.(*desc.Database), snapshot, r}) {
+					!yield(subject{d, snapshot, r}) {
 					return
 				}
 			}
@@ -65,9 +70,10 @@ func (s *Scrubber) tables() iter.Seq[subject] {
 	}
 }
 
-// copies lists all column segments of this node, and optionally the indexes.
+// copies lists this node's column segments, and optionally the indexes, of the databases whose catalogs are loaded. The others are
+// checked when they are next used.
 func (s *Scrubber) copies(ctx context.Context, indexes bool) (list []dataCopy) {
-	for t := range s.tables() {
+	for t := range s.tablesOf(s.Node.Catalog.Loaded()) {
 		for _, segments := range s.Node.SegmentsOf(ctx, t.database.OID, t.relation) {
 			for _, storage := range segments.Newest.Storages() {
 				list = append(list, dataCopy{id: idOf(segments.Group, storage), subject: t, table: t.relation, segments: segments})
@@ -98,6 +104,7 @@ func (s *Scrubber) due(ctx context.Context) []dataCopy {
 		live[c.id], c.urgent = true, s.replaced[c.object()] || c.segments.Newest != nil && c.segments.Newest.Withheld()
 	}
 	maps.DeleteFunc(s.progress, func(id copyID, _ *progress) bool { return !live[id] })
+	s.addUnloaded(live)
 	s.mu.Lock()
 	maps.DeleteFunc(s.record.Verified, func(id copyID, _ kv.Timestamp) bool { return !live[id] })
 	s.mu.Unlock()
@@ -113,6 +120,27 @@ func (s *Scrubber) due(ctx context.Context) []dataCopy {
 		return cmp.Or(rank(a)-rank(b), cmp.Compare(s.record.Verified[a.id], s.record.Verified[b.id]), cmp.Compare(b.id.storage(), a.id.storage()))
 	})
 	return list
+}
+
+// minRemembered is the size of a copy below which its check is forgotten when its catalog is evicted, so that the record does not
+// grow with the number of databases.
+const minRemembered = 1 << 20
+
+// addUnloaded adds the verified copies that may belong to a database whose catalog is not loaded.
+func (s *Scrubber) addUnloaded(live map[copyID]bool) {
+	segments := s.Node.SegmentStorages()
+	slices.Sort(segments)
+	var indexes []uint32
+	for id := range s.record.Verified {
+		if _, found := slices.BinarySearch(segments, id.storage()); found {
+			live[id] = true
+		} else if !live[id] && s.Node.Tables.StorageSize(uint32(id.storage())) >= minRemembered {
+			indexes = append(indexes, uint32(id.storage()))
+		}
+	}
+	for storage := range s.Node.Catalog.DatabasesOf(indexes) {
+		live[idOf(kv.MetaGroup, kv.StorageID(storage))] = true
+	}
 }
 
 // isDue needs no I/O. A copy of before the start is due until its first step has looked for changes.

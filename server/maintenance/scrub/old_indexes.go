@@ -89,7 +89,11 @@ func (s *Scrubber) checkOldIndexes(ctx context.Context) {
 		return
 	}
 	defer s.shareChecks(ctx)
-	for t := range s.tables() {
+	tables := s.tablesOf(s.Node.Catalog.Loaded()) // a plan that wants an index of another database loads its catalog
+	if state, err := sharedCell.Load(s.Node.DB); err != nil || !state.Upgraded {
+		tables = s.tables()
+	}
+	for t := range tables {
 		for _, c := range indexesOf(t) {
 			if !s.awaitsCheck(c.catalog, c.relation) {
 				continue

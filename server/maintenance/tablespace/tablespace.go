@@ -213,16 +213,19 @@ func (t tieredStore) placement() store.Placement {
 	return p
 }
 
-// relations yields the movable relations of all databases, and where each belongs.
+// relations yields the movable relations of the databases that are loaded or use a tablespace, and where each belongs.
 func (t *Mover) relations(yield func(*desc.Relation, tier.Target) bool) {
 	targets := t.targets()
-	for d := range t.shared().All(desc.ClassDatabase) {
-		snapshot, err := t.Catalog.Latest(d.ID().OID)
+	placed := func(d *desc.Database, m *catalogstore.Summary) bool {
+		return targets[d.Space].Location != "" || slices.ContainsFunc(m.Tablespaces, func(space types.OID) bool { return targets[space].Location != "" })
+	}
+	for _, d := range t.Catalog.Databases(placed) {
+		snapshot, err := t.Catalog.Latest(d.OID)
 		if err != nil {
 			continue // dropped meanwhile
 		}
 		for o := range snapshot.All(desc.ClassRelation) {
-			if r := o.(*desc.Relation); engine.Movable(snapshot, r) && !yield(r, targets[cmp.Or(r.Space, d.(*desc.Database).Space)]) {
+			if r := o.(*desc.Relation); engine.Movable(snapshot, r) && !yield(r, targets[cmp.Or(r.Space, d.Space)]) {
 				return
 			}
 		}

@@ -37,15 +37,11 @@ func (o *owners) find(e *Node, touched map[kv.StorageID]kv.Touched) map[kv.Stora
 	return found
 }
 
-// StorageOwners maps the storages of all tables and indexes to their relations.
+// StorageOwners maps the storages of the tables and indexes in the loaded catalogs to their relations.
 func (e *Node) StorageOwners() map[kv.StorageID]tally.ID {
 	all := map[kv.StorageID]tally.ID{}
-	shared, err := e.Catalog.Latest(0)
-	if err != nil {
-		return all
-	}
-	for d := range shared.All(desc.ClassDatabase) {
-		snapshot, err := e.Catalog.Latest(d.ID().OID)
+	for _, d := range e.Catalog.Loaded() {
+		snapshot, err := e.Catalog.Latest(d.OID)
 		if err != nil {
 			continue // dropped
 		}
@@ -53,7 +49,7 @@ func (e *Node) StorageOwners() map[kv.StorageID]tally.ID {
 			r := c.(*desc.Relation)
 			id := kv.StorageID(r.Storage)
 			if _, shared := all[id]; id != 0 && (!shared || r.HasRows()) { // a table's rows are in its primary key
-				all[id] = tally.ID{Database: d.ID().OID, Relation: r.OID}
+				all[id] = tally.ID{Database: d.OID, Relation: r.OID}
 			}
 		}
 	}

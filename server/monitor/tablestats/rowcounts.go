@@ -149,6 +149,18 @@ func (c *RowCounts) Retain(live map[uint32]bool) {
 	maps.DeleteFunc(c.mu.of, func(storage uint32, _ entry) bool { return !live[storage] })
 }
 
+// NotEmpty lists the storages that have rows or changes.
+func (c *RowCounts) NotEmpty() (storages []uint32) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for storage, k := range c.mu.of {
+		if k.rows != 0 || k.changed != 0 {
+			storages = append(storages, storage)
+		}
+	}
+	return storages
+}
+
 // Get returns the rows of a storage; guess is asked for at most once.
 func (c *RowCounts) Get(storage uint32, guess func() int64) int64 {
 	c.mu.RLock()

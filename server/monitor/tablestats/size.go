@@ -2,10 +2,12 @@ package tablestats
 
 import (
 	"math"
+	"slices"
 
 	"datapunk/catalog"
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/kv"
 	"datapunk/types"
 )
@@ -111,8 +113,8 @@ func (e *Node) spaceSize(snapshot catalog.Snapshot, space types.OID) (size int64
 	if snapshot.Get(desc.ClassTablespace, space) == nil {
 		return 0, false
 	}
-	for d := range snapshot.All(desc.ClassDatabase) {
-		latest, err := e.Catalog.Latest(d.ID().OID)
+	for _, d := range e.Catalog.Databases(func(_ *desc.Database, m *store.Summary) bool { return slices.Contains(m.Tablespaces, space) }) {
+		latest, err := e.Catalog.Latest(d.OID)
 		if err != nil {
 			return 0, false
 		}

@@ -22,6 +22,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/setting"
@@ -69,9 +70,15 @@ type Session interface {
 	Amend(ctx context.Context, id desc.ID, change func(desc.Object) desc.Object) error
 }
 
+// Catalog is what the workers need of a store.Store.
+type Catalog interface {
+	catalog.Store
+	Databases(wanted func(*desc.Database, *store.Summary) bool) []*desc.Database
+}
+
 // Node is what the workers need from their node.
 type Node struct {
-	Catalog catalog.Store
+	Catalog Catalog
 	Stream  kv.Stream
 	Clock   clock.Clock
 	// Open opens a session of a role, with settings that the role itself may not choose.
@@ -134,12 +141,8 @@ func (all *Workers) Run(ctx context.Context) {
 // survey finds the enabled subscriptions and their databases, and forgets the workers of those that are gone.
 func (all *Workers) survey() map[*desc.Subscription]types.OID {
 	enabled, there := map[*desc.Subscription]types.OID{}, map[types.OID]bool{}
-	shared, err := all.Catalog.Latest(0)
-	if err != nil {
-		return nil
-	}
-	for o := range shared.All(desc.ClassDatabase) {
-		c, err := all.Catalog.Latest(o.ID().OID)
+	for _, d := range all.Catalog.Databases(func(_ *desc.Database, m *store.Summary) bool { return m.Subscriptions }) {
+		c, err := all.Catalog.Latest(d.OID)
 		if err != nil {
 			continue // dropped meanwhile
 		}

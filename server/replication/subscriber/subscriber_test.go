@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/internal/clock"
 	"datapunk/internal/testsize"
 	"datapunk/kv"
@@ -24,7 +26,7 @@ type idle struct {
 
 func (c *idle) Version() uint64 { c.asked.Add(1); return 1 }
 
-func (c *idle) Latest(types.OID) (catalog.Snapshot, error) { return nil, errAgain }
+func (c *idle) Databases(func(*desc.Database, *store.Summary) bool) []*desc.Database { return nil }
 
 func (c *idle) Await(ctx context.Context, _ uint64) error {
 	<-ctx.Done()

@@ -33,14 +33,15 @@ type Controller struct {
 	Clock    clock.Clock
 	Logf     func(format string, args ...any)
 
-	mu      sync.Mutex
-	closed  bool
-	rows    *rowCache
-	fixed   bool   // a setting gives the size of the row cache, which then borrows nothing
-	resized int64  // by how much Defaults.Blocks has changed
-	growth  Sizes  // relative to Defaults; may be negative
-	version uint64 // of the catalog that pinned is from
-	pinned  []kv.StorageID
+	mu                sync.Mutex
+	closed            bool
+	rows              *rowCache
+	fixed             bool   // a setting gives the size of the row cache, which then borrows nothing
+	resized           int64  // by how much Defaults.Blocks has changed
+	growth            Sizes  // relative to Defaults; may be negative
+	catalogs, charged int64  // the capacity for unused catalogs, and what statements have given up for the excess of all
+	version           uint64 // of the catalog that pinned is from
+	pinned            []kv.StorageID
 }
 
 const (
@@ -86,11 +87,34 @@ func (c *Controller) Apply() {
 		c.rows.loan.Shrink(0)
 	}
 	c.resize(settings)
+	c.chargeCatalogs()
 	if version := c.Catalog.Version(); c.pinned == nil || version != c.version {
 		c.version, c.pinned = version, c.pinnedStorages()
 	}
 	settings.Rows.Capacity = max(c.Defaults.Rows+c.growth.Rows, minRows)
 	c.rows.configure(mvcc.CacheOptions{Options: settings.Rows, Pinned: c.pinned})
+}
+
+// SetCatalogCapacity sets the memory that loaded catalogs may take without charge. Those that no session uses are evicted beyond it.
+func (c *Controller) SetCatalogCapacity(bytes int64) {
+	c.Catalog.SetCapacity(bytes)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.catalogs = bytes
+}
+
+// chargeCatalogs takes the rest of their memory from statements, but at most half of what these have.
+func (c *Controller) chargeCatalogs() {
+	if c.catalogs == 0 {
+		return
+	}
+	due := min(max(c.Catalog.Bytes()-c.catalogs, 0), c.Memory.Limit()/2)
+	if more := due - c.charged; more < 0 {
+		c.Memory.Release(-more)
+	} else if more > 0 && c.Memory.Reserve(more) != nil {
+		return // left to a later call
+	}
+	c.charged = due
 }
 
 // borrow lets the row cache grow into the memory that statements do not use.
@@ -124,15 +148,11 @@ func (c *Controller) resize(settings Settings) {
 	c.growth = growth
 }
 
-// pinnedStorages returns those of the pinned tables and their indexes in all databases. The result is sorted and not nil.
+// pinnedStorages returns those of the pinned tables and their indexes in the loaded catalogs. The result is sorted and not nil.
 func (c *Controller) pinnedStorages() []kv.StorageID {
 	list := []kv.StorageID{}
-	shared, err := c.Catalog.Latest(0)
-	if err != nil {
-		return list
-	}
-	for database := range shared.All(desc.ClassDatabase) {
-		snapshot, err := c.Catalog.Latest(database.ID().OID)
+	for _, database := range c.Catalog.Loaded() {
+		snapshot, err := c.Catalog.Latest(database.OID)
 		if err != nil {
 			continue // dropped meanwhile
 		}

@@ -52,6 +52,9 @@ func (m Division) Resized(all int64) Division {
 	return m
 }
 
+// Catalogs is the memory for the catalogs of databases that no session uses. It is part of the collector's headroom.
+func (m Division) Catalogs() int64 { return m.All / 24 }
+
 // GroupMemtable is the size of a data group's memtables.
 func (m Division) GroupMemtable() int64 { return m.Memtable / 2 }
 

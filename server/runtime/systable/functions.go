@@ -2,6 +2,7 @@ package systable
 
 import (
 	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/catalog/system"
 	"datapunk/internal/setting"
 	"datapunk/internal/sliceutil"
@@ -14,6 +15,7 @@ import (
 	"datapunk/sql/introspect"
 	"datapunk/types"
 	"datapunk/types/datetime"
+	"slices"
 )
 
 // Functions has the sources of the system functions that return rows.
@@ -129,14 +131,17 @@ func databases(env *Env, tablespace types.OID) ([][]any, error) {
 		if snapshot.Get(desc.ClassTablespace, tablespace) == nil {
 			env.Warn("%d is not a tablespace OID", tablespace)
 		}
-		for d := range snapshot.All(desc.ClassDatabase) {
-			latest, err := env.Catalogs.Latest(d.ID().OID)
+		uses := func(d *desc.Database, m *store.Summary) bool {
+			return d.Space == tablespace || slices.Contains(m.Tablespaces, tablespace)
+		}
+		for _, d := range env.Catalogs.Databases(uses) {
+			latest, err := env.Catalogs.Latest(d.OID)
 			if err != nil {
 				return nil, err
 			}
 			for o := range latest.All(desc.ClassRelation) {
-				if o.(*desc.Relation).Space == tablespace || d.(*desc.Database).Space == tablespace {
-					list = append(list, []any{d.ID().OID})
+				if o.(*desc.Relation).Space == tablespace || d.Space == tablespace {
+					list = append(list, []any{d.OID})
 					break
 				}
 			}

@@ -36,18 +36,14 @@ const orphanTimeout = time.Second
 // Find finds the temporary relations that a crash or another leader has left.
 func (e *Orphans) Find(db kv.DB, catalogs *store.Store) error {
 	e.db, e.store = db, catalogs
-	shared, err := e.store.Latest(0)
-	if err != nil {
-		return err
-	}
-	for d := range shared.All(desc.ClassDatabase) {
-		snapshot, err := e.store.Latest(d.ID().OID)
+	for _, d := range e.store.Databases(func(_ *desc.Database, m *store.Summary) bool { return m.TempSchemas }) {
+		snapshot, err := e.store.Latest(d.OID)
 		if err != nil {
 			return err
 		}
 		for o := range snapshot.All(desc.ClassSchema) {
 			if o := o.(*desc.Schema); o.Temp {
-				e.orphans = append(e.orphans, orphan{d.ID().OID, o})
+				e.orphans = append(e.orphans, orphan{d.OID, o})
 			}
 		}
 	}

@@ -62,3 +62,12 @@ func (c *Cache[V]) Put(key Key, v *V, bytes int) {
 	const entryBytes = 512
 	c.entries.Put(key, v, int64(entryBytes+len(key.Text)+len(key.Declared)+bytes))
 }
+
+// DropDatabase removes the statements of a database, which refer to its catalog.
+func (c *Cache[V]) DropDatabase(database types.OID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.entries != nil {
+		c.entries.DeleteFunc(func(key Key) bool { return key.Database == database })
+	}
+}
