@@ -132,6 +132,9 @@ bench-growth: build ## TPC-H's queries 1, 9 and 18 and a count of distinct value
 bench-orders: build ## joins of up to twelve skewed tables: the planner's order beside the best of random ones
 	@bench/orders.sh
 
+bench-tenants: build ## 10,000 databases under 1 GB, beside PostgreSQL 18: start, idle CPU time, a cold query, the rate of 100 active ones
+	@bench/tenants.sh
+
 bench-cluster: build ## three nodes against one: processor time of a commit over all of them, TPC-H shared among them, and pgbench while a fourth is filled
 	@bench/cluster.sh
 
