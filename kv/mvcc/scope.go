@@ -3,6 +3,7 @@ package mvcc
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"datapunk/kv"
 )
@@ -15,11 +16,37 @@ type Scope struct{ horizon }
 // scopes maps storages to their scopes. It is kept in memory only: a storage that is not listed follows the horizon of
 // the whole store, which is always safe.
 type scopes struct {
-	byID      sync.Map // kv.SnapshotScope → *Scope
-	byStorage sync.Map // kv.StorageID → *Scope
+	byID  sync.Map // kv.SnapshotScope → *Scope
+	pages sync.Map // kv.StorageID / scopePageSize → *scopePage
 
-	mu      sync.Mutex
-	removed []Point // storages that are gone, with the timestamp of their drop
+	mu      sync.Mutex // serializes changes of pages
+	removed []Point    // storages that are gone, with the timestamp of their drop
+}
+
+// scopePage has the scopes of consecutive storages. A node may have millions, mostly in runs.
+type scopePage struct {
+	of    [scopePageSize]atomic.Pointer[Scope]
+	count int // of those that are not nil
+}
+
+const scopePageSize = 64
+
+// set changes the scope of a storage, which may be nil. It needs the mutex.
+func (s *scopes) set(id kv.StorageID, scope *Scope) {
+	found, ok := s.pages.Load(id / scopePageSize)
+	if !ok {
+		found = new(scopePage)
+		s.pages.Store(id/scopePageSize, found)
+	}
+	page := found.(*scopePage)
+	if page.of[id%scopePageSize].Swap(scope) != nil {
+		page.count--
+	}
+	if scope != nil {
+		page.count++
+	} else if page.count == 0 {
+		s.pages.Delete(id / scopePageSize)
+	}
 }
 
 // Scope returns the scope with an id, or nil for 0.
@@ -38,15 +65,19 @@ func (s *Slots) Scope(id kv.SnapshotScope) *Scope {
 // nothing for a fixed system storage, or for one that already has a scope.
 func (s *Slots) SetScope(id kv.StorageID, scope *Scope) {
 	if scope != nil && id >= kv.FirstStorage && s.ScopeOf(id) == nil {
-		s.scopes.byStorage.Store(id, scope)
+		s.scopes.mu.Lock()
+		defer s.scopes.mu.Unlock()
+		s.scopes.set(id, scope)
 	}
 }
 
 // ScopeOf returns the scope of a storage, or nil.
 func (s *Slots) ScopeOf(id kv.StorageID) *Scope {
-	found, _ := s.scopes.byStorage.Load(id.Owner())
-	scope, _ := found.(*Scope)
-	return scope
+	id = id.Owner()
+	if page, ok := s.scopes.pages.Load(id / scopePageSize); ok {
+		return page.(*scopePage).of[id%scopePageSize].Load()
+	}
+	return nil
 }
 
 // Removed records that the data of a dropped storage has been deleted; dropped.At is the timestamp of the drop. The
@@ -65,7 +96,7 @@ func (s *Slots) ForgetRemoved() {
 	safe := s.Safe()
 	s.scopes.removed = slices.DeleteFunc(s.scopes.removed, func(p Point) bool {
 		if p.At <= safe {
-			s.scopes.byStorage.Delete(p.Storage)
+			s.scopes.set(p.Storage, nil)
 		}
 		return p.At <= safe
 	})
