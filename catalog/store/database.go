@@ -32,7 +32,9 @@ func (s *Store) Clone(ctx context.Context, txn kv.Txn, from catalog.Snapshot, to
 		if err := write(ctx, txn, objectKey(to, id), value); err != nil {
 			return err
 		}
-		st.put(o)
+		if _, err := s.addStored(st, id.Class, value); err != nil { // which shares what other copies have
+			return err
+		}
 	}
 	txn.OnCommit(func(kv.Timestamp) {
 		s.mu.Lock()

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"datapunk/internal/pgerr"
 	"datapunk/catalog/desc"
 	"datapunk/internal/maputil"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
 )
