@@ -210,3 +210,25 @@ func TestDefinitions(t *testing.T) {
 		}
 	})
 }
+
+// The jobs of an idle database run, but are not loaded again every minute, which would keep its catalog in memory.
+func TestIdleSource(t *testing.T) {
+	testsize.Slow(t)
+	simulate(t, "idle", func(r *rig) {
+		var loads atomic.Int64
+		r.Runner = New(Options{DB: r.db, Clock: clock.Wall{}, Logf: r.T.Logf, Idle: func(Source) bool { return true },
+			Sources: func() ([]Source, error) { return []Source{{}}, nil },
+			Load: func(context.Context, Source) ([]ext.Job, error) {
+				loads.Add(1)
+				return []ext.Job{{Schedule: every(5 * time.Minute), Run: lasting(time.Second)}}, nil
+			}})
+		ctx, cancel := context.WithCancel(r.Context())
+		r.stop = func() { cancel(); r.Wait() }
+		r.Lead(ctx)
+		r.expect(11*time.Minute, "5:00 succeeded, 10:00 succeeded")
+		r.Refresh()
+		if r.after(time.Second); loads.Load() != 2 {
+			r.Errorf("%d loads, want one at the start and one for Refresh", loads.Load())
+		}
+	})
+}

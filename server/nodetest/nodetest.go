@@ -29,6 +29,8 @@ type Node struct {
 	Address string // HOST:PORT
 	// SegmentScans returns how often the running node has read column segments.
 	SegmentScans func() int64
+	// LoadedCatalogs returns how many databases have their catalogs in memory.
+	LoadedCatalogs func() int
 
 	options config.Options
 	stop    func() error
@@ -79,7 +81,7 @@ func (n *Node) start(t testing.TB) {
 	Must(t, err)
 	stop := sync.OnceValue(running.Stop)
 	t.Cleanup(func() { Must(t, stop()) })
-	n.stop, n.Address, n.SegmentScans = stop, running.Addr(), running.SegmentScans
+	n.stop, n.Address, n.SegmentScans, n.LoadedCatalogs = stop, running.Addr(), running.SegmentScans, running.LoadedCatalogs
 	n.Conn = Connect(t, n.URL("postgres", "postgres"))
 }
 
