@@ -15,9 +15,9 @@ type Gate interface {
 	Observe(desc.Object)
 }
 
-// Objects iterates over the committed descriptors of all databases and the shared ones. It includes the system's own. It loads
-// one catalog after another, and skips those that cannot be read.
-func (s *Store) Objects() iter.Seq[desc.Object] {
+// Objects iterates over the committed descriptors of the shared objects and of some databases (see Databases). It includes the
+// system's own. It loads one catalog after another, and skips those that cannot be read.
+func (s *Store) Objects(wanted func(*desc.Database, *Summary) bool) iter.Seq[desc.Object] {
 	return func(yield func(desc.Object) bool) {
 		shared := s.latestLoaded(0).shared
 		all := func(st *state) bool {
@@ -28,7 +28,7 @@ func (s *Store) Objects() iter.Seq[desc.Object] {
 			}
 			return true
 		}
-		for _, d := range s.Databases(func(*desc.Database, *Summary) bool { return true }) {
+		for _, d := range s.Databases(wanted) {
 			if latest, err := s.latest(d.OID); err == nil && !all(latest.own) {
 				return
 			}

@@ -47,6 +47,10 @@ type Store struct {
 	// Supported, if set before the store is used, fails for a descriptor that this binary cannot handle. It sees those that are
 	// written, read from the past, or committed by a prepared transaction.
 	Supported func(desc.Object) error
+	// Features, if set before ReadSummaries, lists what a node must understand to read a descriptor, for Summary.Features.
+	// FeaturesVersion must change with its results.
+	Features        func(desc.Object) [][2]string
+	FeaturesVersion int
 	// OnEviction, if set before the store is used, is called after a catalog has left memory, to drop what still refers to it.
 	OnEviction func(database types.OID)
 

@@ -21,6 +21,8 @@ type Summary struct {
 	Storages      [][2]uint32 `json:"storages,omitempty"`
 	Subscriptions bool        `json:"subscriptions,omitempty"`
 	TempSchemas   bool        `json:"tempschemas,omitempty"`
+	// Features has the results of Store.Features for its objects.
+	Features [][2]string `json:"features,omitempty"`
 }
 
 // summaryOf ignores the system objects.
@@ -33,6 +35,13 @@ func (s *Store) summaryOf(st *state) *Summary {
 			continue
 		}
 		roles = slices.AppendSeq(roles, desc.RolesOf(o))
+		if s.Features != nil {
+			for _, f := range s.Features(o) {
+				if !slices.Contains(m.Features, f) {
+					m.Features = append(m.Features, f)
+				}
+			}
+		}
 		switch o := o.(type) {
 		case *desc.Relation:
 			spaces, storages = append(spaces, o.Space), append(storages, o.Storage)
@@ -93,6 +102,9 @@ func (s *Store) Databases(wanted func(*desc.Database, *Summary) bool) (list []*d
 	}
 	return list
 }
+
+// Every is the argument of Databases that wants all.
+func Every(*desc.Database, *Summary) bool { return true }
 
 // HasExtension reports whether any installed extension meets a condition.
 func (m *Summary) HasExtension(wanted func(*desc.Extension) bool) bool {

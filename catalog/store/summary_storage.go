@@ -23,8 +23,9 @@ const fewDatabases = 8
 
 // summaryHeader is stored under database 0.
 type summaryHeader struct {
-	Format int          `json:"format"`
-	AsOf   kv.Timestamp `json:"asof"`
+	Format   int          `json:"format"`
+	AsOf     kv.Timestamp `json:"asof"`
+	Features int          `json:"features,omitempty"` // Store.FeaturesVersion
 }
 
 // summarySaver is the state of SaveSummaries.
@@ -46,18 +47,21 @@ func (s *Store) ReadSummaries(ctx context.Context) error {
 	txn, end := kv.Begin(s.db, kv.TxnOptions{ReadOnly: true})
 	defer end()
 	var header summaryHeader
+	usable := func() bool {
+		return header.Format == summaryFormat && header.Features == s.FeaturesVersion && header.AsOf != 0
+	}
 	summaries := map[types.OID]*Summary{}
 	err := rows(ctx, txn.LatestScan(SummaryStorage.Span(), kv.ScanOptions{}), func(b *kv.Batch, i int) error {
 		database := types.OID(binary.BigEndian.Uint32(b.Key(i)[kv.StorageLen:]))
 		if database == 0 {
 			return json.Unmarshal(b.Value(i), &header)
-		} else if header.Format != summaryFormat {
+		} else if !usable() {
 			return nil
 		}
 		summaries[database] = &Summary{}
 		return json.Unmarshal(b.Value(i), summaries[database])
 	})
-	if err != nil || header.Format != summaryFormat || header.AsOf == 0 {
+	if err != nil || !usable() {
 		return err
 	}
 	err = rows(ctx, txn.LatestScan(Storage.Span(), kv.ScanOptions{Since: header.AsOf, KeysOnly: true}), func(b *kv.Batch, i int) error {
@@ -108,7 +112,7 @@ func (s *Store) SaveSummaries(ctx context.Context, last bool) error {
 	}
 	changed, dropped := s.unsavedSummaries(upTo)
 	if len(changed) > 0 {
-		if err := writeSummaries(ctx, txn, asOf, changed); err != nil {
+		if err := writeSummaries(ctx, txn, summaryHeader{summaryFormat, asOf, s.FeaturesVersion}, changed); err != nil {
 			return err
 		}
 	}
@@ -150,7 +154,7 @@ func (s *Store) unsavedSummaries(upTo uint64) (changed map[types.OID]*Summary, d
 	return changed, len(s.mu.dropped)
 }
 
-func writeSummaries(ctx context.Context, txn kv.Txn, asOf kv.Timestamp, changed map[types.OID]*Summary) error {
+func writeSummaries(ctx context.Context, txn kv.Txn, header summaryHeader, changed map[types.OID]*Summary) error {
 	put := func(database types.OID, value any) error {
 		encoded, err := json.Marshal(value)
 		if err != nil {
@@ -158,7 +162,7 @@ func writeSummaries(ctx context.Context, txn kv.Txn, asOf kv.Timestamp, changed 
 		}
 		return txn.Put(summaryKey(database), encoded)
 	}
-	err := put(0, summaryHeader{summaryFormat, asOf})
+	err := put(0, header)
 	for database, summary := range changed {
 		if err != nil {
 			return err

@@ -144,7 +144,7 @@ func (s *service) Found(ctx context.Context) (*member.Member, error) {
 		return nil, err
 	}
 	s.member.Store(m)
-	s.versionGate.Start(s.engine.Catalog.Objects)
+	s.versionGate.Start(s.engine.Catalog)
 	s.reportSettings(ctx) // before any other node can join with settings of its own
 	close(s.joined)
 	return m, s.raftGroups.Start(m)

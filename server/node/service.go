@@ -109,6 +109,9 @@ func (s *service) open(follows bool) (err error) {
 	if s.engine, err = newEngine(ctx, s.routed, s.clock, s.options); err != nil {
 		return err
 	}
+	if member.Is(o.Data) {
+		upgrade.SummarizeFeatures(s.engine.Catalog)
+	}
 	if err := s.engine.Catalog.ReadSummaries(ctx); err != nil {
 		s.journal.Printf("could not read the summaries of databases: %v", err)
 	}
@@ -129,7 +132,7 @@ func (s *service) open(follows bool) (err error) {
 		e.Catalog.Supported, e.Catalog.Gate = upgrade.CheckOmitted, upgrade.OmissionGate{Gate: e.Catalog.Gate, Fatal: s.fatal}
 	}
 	if member.Is(o.Data) {
-		s.versionGate.Start(e.Catalog.Objects)
+		s.versionGate.Start(e.Catalog)
 	}
 	if follows {
 		s.watcher = s.routed.Watch(e.Follow())

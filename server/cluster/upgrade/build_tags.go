@@ -27,7 +27,7 @@ func CheckCatalogOmitted(catalog *store.Store) (last error) {
 	if !omitted.Any() {
 		return nil
 	}
-	for o := range catalog.Objects() {
+	for o := range catalog.Objects(store.Every) {
 		if err := CheckOmitted(o); err != nil {
 			if last = err; o.ID().Class == desc.ClassExtension {
 				break

@@ -10,13 +10,13 @@ package upgrade
 import (
 	"cmp"
 	"context"
-	"iter"
 	"slices"
 	"sync"
 	"sync/atomic"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/internal/clusterversion"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
@@ -40,15 +40,38 @@ type Gate struct {
 	inUse   sync.Map // Feature → nil
 }
 
-// Start is called when the node is a member, with a function that lists the catalog.
-func (g *Gate) Start(objects func() iter.Seq[desc.Object]) {
-	g.started.Store(true)
-	for o := range objects() {
-		if catalog.IsBuiltin(o.ID().OID) {
-			continue // the binary supplies it
+// SummarizeFeatures makes a member's catalog keep the features of each database in its summary, so that Start need not load it.
+func SummarizeFeatures(c *store.Store) {
+	c.Features, c.FeaturesVersion = storedFeatures, int(clusterversion.Current)
+}
+
+// storedFeatures returns the kinds and names of those features of a stored descriptor that not all versions have.
+func storedFeatures(o desc.Object) (list [][2]string) {
+	if catalog.IsBuiltin(o.ID().OID) {
+		return nil // the binary supplies it
+	}
+	visitor(func(f Feature) {
+		if f.Since() != firstVersion && f != wholeRow { // reading an old catalog introduces whole-row references
+			list = append(list, [2]string{f.Kind, f.Name})
 		}
-		// Reading an old catalog introduces whole-row references.
-		g.observe(slices.DeleteFunc(g.unused(o), func(f Feature) bool { return f == wholeRow }))
+	}).descriptor(o)
+	return list
+}
+
+// Start is called when the node is a member.
+func (g *Gate) Start(c *store.Store) {
+	g.started.Store(true)
+	found := map[Feature]bool{}
+	add := func(features [][2]string) {
+		for _, f := range features {
+			found[Feature{f[0], f[1]}] = true
+		}
+	}
+	for o := range c.Objects(func(_ *desc.Database, m *store.Summary) bool { add(m.Features); return c.Features == nil }) {
+		add(storedFeatures(o))
+	}
+	for f := range found {
+		g.observe([]Feature{f})
 	}
 }
 

@@ -2,8 +2,7 @@ package upgrade
 
 import (
 	"context"
-	"iter"
-	"slices"
+	"errors"
 	"testing"
 
 	"datapunk/catalog/desc"
@@ -13,6 +12,7 @@ import (
 	"datapunk/internal/testsize"
 	"datapunk/kv"
 	"datapunk/kv/kvtest"
+	"datapunk/types"
 )
 
 type cluster struct{ clusterversion.Status }
@@ -24,6 +24,29 @@ func (c *cluster) Require(v clusterversion.Version) error {
 	return nil
 }
 
+// restartedWith returns a member's store after a restart, in which many databases have some objects.
+func restartedWith(t *testing.T, db kv.DB, s *store.Store, existing []desc.Object) *store.Store {
+	objects := map[types.OID][]desc.Object{}
+	for d := types.OID(30000); d < 30020; d++ {
+		objects[0], objects[d] = append(objects[0], &desc.Database{OID: d}), existing
+	}
+	txn, end := kv.Begin(db, kv.TxnOptions{})
+	defer end()
+	SummarizeFeatures(s)
+	stored := s.Bootstrap(t.Context(), txn, objects)
+	_, committed := txn.Commit(t.Context())
+	saved := errors.Join(s.LoadUnsummarized(), s.SaveSummaries(t.Context(), true))
+	s, err := store.Open(t.Context(), db, nil)
+	if err = errors.Join(stored, committed, saved, err); err != nil {
+		t.Fatal(err)
+	}
+	SummarizeFeatures(s)
+	if err := s.ReadSummaries(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
 // put writes a descriptor in a cluster of a version, and returns the version that is required afterwards.
 func put(t *testing.T, active clusterversion.Version, o desc.Object, existing ...desc.Object) (clusterversion.Version, error) {
 	db, c := kvtest.New(), &cluster{clusterversion.Status{Active: active, Required: 1}}
@@ -31,8 +54,13 @@ func put(t *testing.T, active clusterversion.Version, o desc.Object, existing ..
 	if err != nil {
 		t.Fatal(err)
 	}
+	if existing != nil {
+		s = restartedWith(t, db, s, existing)
+	}
 	g := &Gate{Cluster: c}
-	g.Start(func() iter.Seq[desc.Object] { return slices.Values(existing) })
+	if g.Start(s); len(s.Loaded()) > 0 {
+		t.Error("the start has loaded a catalog")
+	}
 	s.Gate = g
 	session := db.NewSession()
 	defer session.Close()

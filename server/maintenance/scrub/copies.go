@@ -48,7 +48,7 @@ const recheckNaps = 60
 
 // tables yields the permanent and unlogged relations that store rows, in all databases. That loads every catalog.
 func (s *Scrubber) tables() iter.Seq[subject] {
-	return s.tablesOf(s.Node.Catalog.Databases(func(*desc.Database, *store.Summary) bool { return true }))
+	return s.tablesOf(s.Node.Catalog.Databases(store.Every))
 }
 
 // tablesOf is tables for some databases.
