@@ -15,7 +15,6 @@ import (
 	"datapunk/internal/testsize"
 	"datapunk/kv"
 	"datapunk/server/replication/decode"
-	"datapunk/types"
 )
 
 // idle is a catalog without databases that counts how often it is asked.
