@@ -5,13 +5,13 @@ import (
 	"context"
 	"hash/maphash"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"datapunk/internal/background"
 	"datapunk/internal/budget"
+	"datapunk/internal/maputil"
 	"datapunk/internal/retry"
 	"datapunk/kv"
 )
@@ -24,12 +24,12 @@ type Owner struct {
 	xid   atomic.Uint64
 
 	grants          []grant // the locks that the transaction holds, in order of acquisition, except spilled ones
-	session         []grant // session-level advisory locks
-	position        int     // the sequence number of the next grant, which savepoints record
-	lastRow         int     // the value of position before the last LockRow, for UnlockLast
-	thin            int     // how many grants are thin locks: row locks kept only as a hash
-	upgraded        bool    // a thin lock that it already held was requested again with kv.Writing
-	storages        uint64  // a bitmap of the storages in which it has thin locks
+	session         map[sessionLock]struct{}
+	position        int    // the sequence number of the next grant, which savepoints record
+	lastRow         int    // the value of position before the last LockRow, for UnlockLast
+	thin            int    // how many grants are thin locks: row locks kept only as a hash
+	upgraded        bool   // a thin lock that it already held was requested again with kv.Writing
+	storages        uint64 // a bitmap of the storages in which it has thin locks
 	spills          []*lockSpill
 	spillFailed     bool          // a spill has failed, so the next is put off until there are MaxThin thin locks
 	grown           budget.Growth // charges its lock objects, which cannot be spilled, to the memory budget
@@ -65,6 +65,17 @@ type grant struct {
 	slot     int8
 	kind     grantKind
 	writing  bool // a thin lock was taken with kv.Writing
+}
+
+// sessionLock is a session-level advisory lock. These are released in any order, and no savepoint concerns them.
+type sessionLock struct {
+	obj  *object
+	mode uint8
+}
+
+// isSessionLevel reports whether a mode of the object outlasts transactions.
+func (o *object) isSessionLevel(mode uint8) bool {
+	return o.kind() == kv.AdvisoryLock && mode > advisorySession
 }
 
 type grantKind uint8
@@ -136,12 +147,11 @@ func (o *Owner) SetXID(x kv.XID) { o.xid.Store(uint64(x)) }
 // Mark returns a position for RollbackTo.
 func (o *Owner) Mark() int { return o.position }
 
-// logGrant gives a newly acquired lock the next sequence number, and appends it to log, the owner's list of
-// transaction-level or session-level locks.
-func (o *Owner) logGrant(log *[]grant, g grant) {
+// logGrant gives a newly acquired lock the next sequence number, and appends it to the transaction's locks.
+func (o *Owner) logGrant(g grant) {
 	g.position = o.position
 	o.position++
-	*log = append(*log, g)
+	o.grants = append(o.grants, g)
 }
 
 // LockRow locks a key. The result dep is 0, or a timestamp at or above the commit of the lock's previous holder, which
@@ -157,7 +167,7 @@ func (o *Owner) LockRow(ctx context.Context, key []byte, strength kv.Strength, w
 	o.lastRow = o.position
 	o.buf = append(append(o.buf[:0], byte(kv.RowLock)), key...)
 	note := uint16(strength/kv.Writing) * writes
-	return o.acquire(ctx, maphash.Bytes(o.t.seed, o.buf), o.buf, uint8(strength%kv.Writing)+1, note, wait, &o.grants)
+	return o.acquire(ctx, maphash.Bytes(o.t.seed, o.buf), o.buf, uint8(strength%kv.Writing)+1, note, wait)
 }
 
 // UnlockLast releases what the last LockRow acquired. Nothing else may have been locked since.
@@ -179,7 +189,7 @@ func (o *Owner) LockRelation(ctx context.Context, id kv.ObjectID, mode kv.Mode, 
 	}
 	o.buf = appendRelation(o.buf[:0], id)
 	before := len(o.grants)
-	dep, err = o.acquire(ctx, hash, o.buf, uint8(mode), 0, wait, &o.grants)
+	dep, err = o.acquire(ctx, hash, o.buf, uint8(mode), 0, wait)
 	if mode > kv.ShareUpdateExclusive {
 		if err != nil || len(o.grants) == before {
 			class.Add(-1) // not acquired, or already held and counted
@@ -217,7 +227,7 @@ func (o *Owner) lockFast(id kv.ObjectID, mode kv.Mode, class *atomic.Int32) bool
 		}
 		s.mask |= bit
 		s.counts[mode] = 1
-		o.logGrant(&o.grants, grant{mode: uint8(mode), slot: int8(i), kind: fastGrant})
+		o.logGrant(grant{mode: uint8(mode), slot: int8(i), kind: fastGrant})
 		return true
 	}
 	if free < 0 {
@@ -232,7 +242,7 @@ func (o *Owner) lockFast(id kv.ObjectID, mode kv.Mode, class *atomic.Int32) bool
 	}
 	f.slots[free] = slot{object: id, mask: bit}
 	f.slots[free].counts[mode] = 1
-	o.logGrant(&o.grants, grant{mode: uint8(mode), slot: int8(free), kind: fastGrant})
+	o.logGrant(grant{mode: uint8(mode), slot: int8(free), kind: fastGrant})
 	return true
 }
 
@@ -323,12 +333,11 @@ func (o *Owner) UnlockRelation(id kv.ObjectID, mode kv.Mode, dep kv.Timestamp) {
 	}
 	hash := relationHash(id)
 	o.buf = appendRelation(o.buf[:0], id)
-	o.unlockOnce(hash, uint8(mode), dep, &o.grants)
-	o.trim()
+	o.unlockOnce(hash, uint8(mode), dep)
 }
 
 // unlockOnce decrements the count of a lock, and releases it at zero. It reports whether the lock was held.
-func (o *Owner) unlockOnce(hash uint64, mode uint8, dep kv.Timestamp, log *[]grant) bool {
+func (o *Owner) unlockOnce(hash uint64, mode uint8, dep kv.Timestamp) bool {
 	sh := o.t.shard(hash)
 	sh.Lock()
 	obj := sh.find(hash, o.buf)
@@ -349,11 +358,10 @@ func (o *Owner) unlockOnce(hash uint64, mode uint8, dep kv.Timestamp, log *[]gra
 	if obj.kind() == kv.RelationLock && kv.Mode(mode) > kv.ShareUpdateExclusive {
 		o.t.strong[hash%strongSlots].Add(-1)
 	}
-	for i := len(*log) - 1; i >= 0; i-- {
-		if g := &(*log)[i]; g.kind == tableGrant && g.obj == obj && g.mode == mode {
-			*g = grant{position: g.position}
-			break
-		}
+	if obj.isSessionLevel(mode) {
+		delete(o.session, sessionLock{obj, mode})
+	} else {
+		o.kill(func(g grant) bool { return g.kind == tableGrant && g.obj == obj && g.mode == mode })
 	}
 	sh.revoke(obj, o, mode)
 	sh.Unlock()
@@ -380,11 +388,7 @@ func (o *Owner) trim() {
 // LockAdvisory locks an advisory key for the session or the transaction.
 func (o *Owner) LockAdvisory(ctx context.Context, id kv.AdvisoryID, shared, session bool, wait kv.Wait) (kv.Timestamp, error) {
 	o.buf = appendAdvisory(o.buf[:0], id)
-	log := &o.grants
-	if session {
-		log = &o.session
-	}
-	return o.acquire(ctx, maphash.Bytes(o.t.seed, o.buf), o.buf, advisoryMode(shared, session), 0, wait, log)
+	return o.acquire(ctx, maphash.Bytes(o.t.seed, o.buf), o.buf, advisoryMode(shared, session), 0, wait)
 }
 
 func advisoryMode(shared, session bool) uint8 {
@@ -401,17 +405,15 @@ func advisoryMode(shared, session bool) uint8 {
 // UnlockAdvisory releases a session-level lock once.
 func (o *Owner) UnlockAdvisory(id kv.AdvisoryID, shared bool, dep kv.Timestamp) bool {
 	o.buf = appendAdvisory(o.buf[:0], id)
-	ok := o.unlockOnce(maphash.Bytes(o.t.seed, o.buf), advisoryMode(shared, true), dep, &o.session)
-	o.session = slices.DeleteFunc(o.session, func(g grant) bool { return g.kind == deadGrant })
-	return ok
+	return o.unlockOnce(maphash.Bytes(o.t.seed, o.buf), advisoryMode(shared, true), dep)
 }
 
 // UnlockAllAdvisory releases all session-level locks.
 func (o *Owner) UnlockAllAdvisory(dep kv.Timestamp) {
-	for _, g := range o.session {
-		o.release(g, dep)
+	for l := range o.session {
+		o.release(grant{obj: l.obj, mode: l.mode, kind: tableGrant}, dep)
 	}
-	o.session = o.session[:0]
+	o.session = nil
 }
 
 // keepGrants is the largest capacity of an owner's grant list that is kept for its next transaction.
@@ -478,10 +480,10 @@ func (o *Owner) release(g grant, dep kv.Timestamp) {
 	}
 }
 
-// acquire takes a lock in the shared table, waiting as the policy allows, and records it in log. It returns the commit
+// acquire takes a lock in the shared table, waiting as the policy allows, and records it. It returns the commit
 // that the new holder must see, as LockRow does. note is a flag to add to the holder's mode mask: the constant writes
 // if the row is locked in order to be written, and otherwise 0.
-func (o *Owner) acquire(ctx context.Context, hash uint64, key []byte, mode uint8, note uint16, wait kv.Wait, log *[]grant) (kv.Timestamp, error) {
+func (o *Owner) acquire(ctx context.Context, hash uint64, key []byte, mode uint8, note uint16, wait kv.Wait) (kv.Timestamp, error) {
 	if owed := o.owed; owed > 0 {
 		o.owed = 0
 		if err := o.grown.Add(owed); err != nil {
@@ -510,7 +512,7 @@ func (o *Owner) acquire(ctx context.Context, hash uint64, key []byte, mode uint8
 			}
 			o.thin++
 			o.storages |= storageBit(key)
-			o.logGrant(log, grant{hash: hash, mode: mode, kind: thinGrant, writing: note != 0})
+			o.logGrant(grant{hash: hash, mode: mode, kind: thinGrant, writing: note != 0})
 			return kv.Timestamp(o.t.dep(hash).Load()), nil
 		}
 	}
@@ -549,7 +551,7 @@ func (o *Owner) acquire(ctx context.Context, hash uint64, key []byte, mode uint8
 				for holder.releasing.Load() {
 					runtime.Gosched()
 				}
-				return o.acquire(ctx, hash, key, mode, note, wait, log)
+				return o.acquire(ctx, hash, key, mode, note, wait)
 			}
 			o.owed += objectBytes // the request may have turned the holder's thin lock into an object
 			if wait.Policy == kv.Skip {
@@ -573,7 +575,11 @@ func (o *Owner) acquire(ctx context.Context, hash uint64, key []byte, mode uint8
 			sh.Unlock()
 		}
 	}
-	o.logGrant(log, grant{obj: obj, mode: mode, kind: tableGrant})
+	if obj.isSessionLevel(mode) {
+		maputil.Put(&o.session, sessionLock{obj, mode}, struct{}{})
+	} else {
+		o.logGrant(grant{obj: obj, mode: mode, kind: tableGrant})
+	}
 	o.owed += objectBytes
 	return kv.Timestamp(o.t.dep(hash).Load()), nil
 }

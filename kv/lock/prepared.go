@@ -47,7 +47,7 @@ func (n *thinKeys) pop() {
 // TRANSACTION.
 func (o *Owner) Mixed() bool {
 	const ofTransaction = 1<<advisoryShared | 1<<advisoryExclusive
-	for _, g := range o.session {
+	for g := range o.session {
 		sh := o.t.shard(g.obj.hash)
 		sh.Lock()
 		h := g.obj.holder(o)
@@ -68,7 +68,7 @@ func (o *Owner) Succeed(id kv.SessionID, reads func() kv.Timestamp) *Owner {
 	next.SetDatabase(o.database.Load())
 	o.id.Store(uint64(id))
 	next.session, o.session = o.session, nil
-	for _, g := range next.session {
+	for g := range next.session {
 		sh := o.t.shard(g.obj.hash)
 		sh.Lock()
 		i := slices.IndexFunc(g.obj.holders, func(h holder) bool { return h.owner == o })
@@ -148,11 +148,11 @@ func (o *Owner) Restore(ctx context.Context, locks []byte) error {
 			if mode-1 >= uint8(kv.NoKeyExclusive) { // the record does not say whether the row was written
 				note = writes
 			}
-			_, err = o.acquire(ctx, maphash.Bytes(o.t.seed, key), key, mode, note, now, &o.grants)
+			_, err = o.acquire(ctx, maphash.Bytes(o.t.seed, key), key, mode, note, now)
 		case kind == kv.RelationLock && mode-1 < uint8(kv.AccessExclusive) && len(key) == 13:
 			_, err = o.LockRelation(ctx, relationOf(key), kv.Mode(mode), now)
 		case kind == kv.AdvisoryLock && mode-1 < advisoryExclusive && len(key) == 14:
-			_, err = o.acquire(ctx, maphash.Bytes(o.t.seed, key), key, mode, 0, now, &o.grants)
+			_, err = o.acquire(ctx, maphash.Bytes(o.t.seed, key), key, mode, 0, now)
 		default:
 			err = kv.ErrCorrupt
 		}

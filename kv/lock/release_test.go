@@ -33,3 +33,27 @@ func TestReleaseAppearsAtomic(t *testing.T) {
 		wg.Wait()
 	}
 }
+
+// Session-level locks are released in any order without a search, and leave nothing behind.
+func TestUnlockManyAdvisory(t *testing.T) {
+	const n = 1000
+	tab := table()
+	o, other := tab.NewOwner(1, nil), tab.NewOwner(2, nil)
+	id := func(i int) kv.AdvisoryID { return kv.AdvisoryID{Key: int64(i)} }
+	try := func(o *Owner, i int) bool {
+		_, err := o.LockAdvisory(t.Context(), id(i), false, true, kv.Wait{Policy: kv.NoWait})
+		return err == nil
+	}
+	for i := range n {
+		try(o, i)
+	}
+	o.ReleaseAll(0)
+	for i := range n / 2 {
+		if try(other, i) || !o.UnlockAdvisory(id(i), false, 0) || !try(other, i) || len(o.session) != n-i-1 {
+			t.Fatalf("lock %d: %d are held", i, len(o.session))
+		}
+	}
+	if o.UnlockAllAdvisory(0); !try(other, n-1) {
+		t.Error("a lock is still held")
+	}
+}
