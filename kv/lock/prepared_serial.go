@@ -57,6 +57,6 @@ func (s *Serials) Restore(id kv.SessionID, noted []byte) (*Serial, error) {
 	x.snapshot, x.prepared = s.visible(), s.seq
 	first := &Serial{s: s, prepared: s.seq - 1, finished: s.seq - 1, commit: 1, earliest: 1, in: map[*Serial]bool{x: true}}
 	x.out = map[*Serial]bool{first: true}
-	s.list[x] = true
+	s.running[x] = true
 	return x, nil
 }

@@ -3,8 +3,12 @@ package lock
 import (
 	"context"
 	"encoding/binary"
+	"iter"
+	"slices"
+	"sort"
 	"sync"
 
+	"datapunk/internal/maputil"
 	"datapunk/internal/wait"
 	"datapunk/kv"
 )
@@ -28,9 +32,12 @@ import (
 type Serials struct {
 	visible func() kv.Timestamp // a lower bound on future snapshots
 
-	mu   sync.Mutex
-	seq  uint64 // a counter that orders the calls of Prepare and Committed
-	list map[*Serial]bool
+	mu  sync.Mutex
+	seq uint64 // a counter that orders the calls of Prepare and Committed
+	// running and committed have the tracked transactions. The latter is ordered by commit timestamp, so that a
+	// transaction need not look at those that its snapshot includes, however many an older one keeps.
+	running   map[*Serial]bool
+	committed []*Serial
 }
 
 // maxSerials limits the number of SERIALIZABLE transactions that are tracked. Beyond it, the two oldest committed ones
@@ -60,16 +67,38 @@ type Serial struct {
 
 	// risks holds, for a read-only transaction, the writers that were running at its snapshot. Once they have all ended
 	// without making the snapshot unsafe, it cannot be part of a cycle.
-	risks  map[*Serial]bool
-	waits  bool // DEFERRABLE, and waiting for a safe snapshot
-	unsafe bool
-	safe   bool
-	known  chan struct{} // closed when safe or unsafe
+	risks     map[*Serial]bool
+	endangers map[*Serial]bool // the transactions that have this one among their risks
+	waits     bool             // DEFERRABLE, and waiting for a safe snapshot
+	unsafe    bool
+	safe      bool
+	known     chan struct{} // closed when safe or unsafe
 }
 
 // NewSerials returns an empty set. Future snapshots are at or above the result of visible.
 func NewSerials(visible func() kv.Timestamp) *Serials {
-	return &Serials{visible: visible, list: map[*Serial]bool{}}
+	return &Serials{visible: visible, running: map[*Serial]bool{}}
+}
+
+// committedBy returns the number of tracked transactions that have committed at or before ts.
+func (s *Serials) committedBy(ts kv.Timestamp) int {
+	return sort.Search(len(s.committed), func(i int) bool { return s.committed[i].commit > ts })
+}
+
+// unseenAt yields the tracked transactions that a snapshot does not include.
+func (s *Serials) unseenAt(snapshot kv.Timestamp) iter.Seq[*Serial] {
+	return func(yield func(*Serial) bool) {
+		for x := range s.running {
+			if !yield(x) {
+				return
+			}
+		}
+		for _, x := range s.committed[s.committedBy(snapshot):] {
+			if !yield(x) {
+				return
+			}
+		}
+	}
 }
 
 // Begin registers a SERIALIZABLE transaction, and calls take to get its snapshot.
@@ -80,18 +109,19 @@ func (s *Serials) Begin(id kv.SessionID, readOnly bool, take func() kv.Timestamp
 		in: map[*Serial]bool{}, out: map[*Serial]bool{}, known: make(chan struct{})}
 	if readOnly {
 		x.risks = map[*Serial]bool{}
-		for other := range s.list {
+		for other := range s.unseenAt(x.snapshot) {
 			if other.finished == 0 && !other.readOnly {
 				x.risks[other] = true
+				maputil.Put(&other.endangers, x, true)
 			}
 			// A writer that committed after the snapshot makes it unsafe if it has an rw-conflict to a transaction that
 			// the snapshot sees.
-			x.unsafe = x.unsafe || !x.sees(other) && other.firstOut != 0 && other.firstOut <= x.snapshot
+			x.unsafe = x.unsafe || other.firstOut != 0 && other.firstOut <= x.snapshot
 		}
 		x.decide()
 	}
 	if !x.safe {
-		s.list[x] = true
+		s.running[x] = true
 	}
 	return x
 }
@@ -117,7 +147,7 @@ func (x *Serial) Safe(ctx context.Context) (bool, error) {
 func (s *Serials) BlockedBy(id kv.SessionID) (list []kv.SessionID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for x := range s.list {
+	for x := range s.running {
 		if x.id == id && x.waits {
 			for other := range x.risks {
 				list = append(list, other.id)
@@ -134,11 +164,19 @@ func (x *Serial) decide() {
 	if x.risks == nil || len(x.risks) > 0 && !x.unsafe {
 		return
 	}
-	x.risks, x.safe = nil, !x.unsafe
+	x.dropRisks()
+	x.safe = !x.unsafe
 	close(x.known)
 	if x.safe {
 		x.s.forget(x)
 	}
+}
+
+func (x *Serial) dropRisks() {
+	for writer := range x.risks {
+		delete(writer.endangers, x)
+	}
+	x.risks = nil
 }
 
 // Read takes a predicate lock on the keys in [start, end), or on those of them that pass the filter sieve if it is not
@@ -164,8 +202,8 @@ func (x *Serial) read(start, end []byte, sieve kv.Sieve) error {
 		}
 	}
 	sieve = x.noteRead(start, end, sieve)
-	for w := range x.s.list {
-		if w != x && !x.sees(w) && !w.sees(x) && w.hasWritten(storage, start, end, sieve) && !between(x, w, storage, start, end) {
+	for w := range x.s.unseenAt(x.snapshot) {
+		if w != x && !w.sees(x) && w.hasWritten(storage, start, end, sieve) && !between(x, w, storage, start, end) {
 			if err := addConflict(x, w, x); err != nil {
 				return err
 			}
@@ -186,8 +224,8 @@ func (x *Serial) Write(key []byte) error {
 	set := x.writes[storage]
 	x.imprecise = set.add(key, end) || x.imprecise
 	x.writes[storage] = set
-	for r := range x.s.list {
-		if r != x && !x.sees(r) && !r.sees(x) && r.hasRead(storage, key, end) && !between(r, x, storage, key, end) {
+	for r := range x.s.unseenAt(x.snapshot) {
+		if r != x && !r.sees(x) && r.hasRead(storage, key, end) && !between(r, x, storage, key, end) {
 			if err := addConflict(r, x, x); err != nil {
 				return err
 			}
@@ -203,8 +241,8 @@ func between(reader, writer *Serial, storage uint32, key, end []byte) bool {
 	if reader.imprecise || writer.imprecise || !oneKey(key, end) {
 		return false
 	}
-	for w := range reader.s.list {
-		if w != writer && w != reader && !w.imprecise && writer.sees(w) && !reader.sees(w) && w.writes[storage].overlaps(key, end) {
+	for w := range reader.s.unseenAt(reader.snapshot) {
+		if w != writer && w != reader && !w.imprecise && writer.sees(w) && w.writes[storage].overlaps(key, end) {
 			return true
 		}
 	}
@@ -308,6 +346,10 @@ func (x *Serial) Committed(ts kv.Timestamp) {
 			x.firstOut = last.earliest
 		}
 	}
+	if s := x.s; s.running[x] {
+		delete(s.running, x)
+		s.committed = slices.Insert(s.committed, s.committedBy(x.commit), x)
+	}
 	x.finish(true)
 }
 
@@ -325,38 +367,32 @@ func (x *Serial) Abort() {
 // running one can conflict with.
 func (x *Serial) finish(committed bool) {
 	s := x.s
+	for reader := range x.endangers {
+		delete(reader.risks, x)
+		reader.unsafe = reader.unsafe || committed && x.firstOut != 0 && x.firstOut <= reader.snapshot
+		reader.decide()
+	}
+	x.endangers = nil
 	oldest := s.visible()
-	for other := range s.list {
-		if other.risks[x] {
-			delete(other.risks, x)
-			other.unsafe = other.unsafe || committed && x.firstOut != 0 && x.firstOut <= other.snapshot
-			other.decide()
-		}
-		if other.finished == 0 {
-			oldest = min(oldest, other.snapshot)
-		}
+	for other := range s.running {
+		oldest = min(oldest, other.snapshot)
 	}
-	// Forget the committed transactions that every running one sees. Of the rest, find the two oldest, a and b, which
-	// are merged if too many transactions are tracked.
-	var a, b *Serial
-	for other := range s.list {
-		switch {
-		case other.finished == 0:
-		case other.commit <= oldest:
-			s.forget(other)
-		case a == nil || other.finished < a.finished:
-			a, b = other, a
-		case b == nil || other.finished < b.finished:
-			b = other
-		}
+	for len(s.committed) > 0 && s.committed[0].commit <= oldest {
+		s.forget(s.committed[0])
 	}
-	if len(s.list) > maxSerials && b != nil {
-		a.absorb(b)
+	if len(s.running)+len(s.committed) > maxSerials && len(s.committed) > 1 {
+		s.committed[0].absorb(s.committed[1])
 	}
 }
 
 func (s *Serials) forget(x *Serial) {
-	delete(s.list, x)
+	if x.finished == 0 {
+		delete(s.running, x)
+	} else if i := slices.Index(s.committed, x); i >= 0 { // mostly the first or second, so the earlier ones move
+		copy(s.committed[1:], s.committed[:i])
+		s.committed[0], s.committed = nil, s.committed[1:]
+	}
+	x.dropRisks()
 	for other := range x.in {
 		delete(other.out, x)
 	}
@@ -366,8 +402,9 @@ func (s *Serials) forget(x *Serial) {
 }
 
 // absorb merges the committed transaction other into x, to bound memory. x then stands for both, with the union of
-// their read sets, write sets and rw-conflicts.
+// their read sets, write sets and rw-conflicts. other must follow x in Serials.committed.
 func (x *Serial) absorb(other *Serial) {
+	x.dropRisks() // that its own snapshot is safe says nothing about other
 	other.dropSieves()
 	for _, sets := range [][2]map[uint32]spans{{x.reads, other.reads}, {x.writes, other.writes}} {
 		for storage, set := range sets[1] {

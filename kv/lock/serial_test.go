@@ -84,3 +84,58 @@ func TestSieves(t *testing.T) {
 		}
 	}
 }
+
+// An idle transaction keeps all later ones tracked, but a new transaction is compared only with those that overlap it.
+func TestIdleTransactionAddsNoComparisons(t *testing.T) {
+	now := kv.Timestamp(10)
+	clock := func() kv.Timestamp { return now }
+	s := NewSerials(clock)
+	idle := s.Begin(0, false, clock)
+	for n := range 3 * maxSerials {
+		x := s.Begin(1, n%3 == 0, clock)
+		if others := slices.Collect(s.unseenAt(x.snapshot)); len(others) != 2 {
+			t.Fatalf("transaction %d is compared with %d", n, len(others))
+		}
+		if err := x.Prepare(); err != nil {
+			t.Fatal(err)
+		}
+		now++
+		x.Committed(now)
+	}
+	if len(s.committed) != maxSerials-1 || len(idle.endangers) > maxSerials {
+		t.Errorf("%d transactions are tracked, and %d wait for the idle one", len(s.committed), len(idle.endangers))
+	}
+	if idle.Abort(); len(s.running)+len(s.committed) > 0 {
+		t.Errorf("%d running and %d committed transactions are left", len(s.running), len(s.committed))
+	}
+}
+
+// A summary that begins with a read-only transaction keeps the writes of the others when that one's snapshot proves safe.
+func TestSummaryOutlivesSafeSnapshot(t *testing.T) {
+	now := kv.Timestamp(10)
+	clock := func() kv.Timestamp { return now }
+	s := NewSerials(clock)
+	key := func(n int) []byte { return binary.BigEndian.AppendUint32([]byte{0, 0, 0, 1}, uint32(n)) }
+	commit := func(x *Serial) {
+		if err := x.Prepare(); err != nil {
+			t.Fatal(err)
+		}
+		now++
+		x.Committed(now)
+	}
+	risk := s.Begin(0, false, clock)
+	reader := s.Begin(1, true, clock)
+	late := s.Begin(2, false, clock)
+	commit(reader)
+	for n := range maxSerials {
+		x := s.Begin(3, false, clock)
+		if err := x.Write(key(n)); err != nil {
+			t.Fatal(err)
+		}
+		commit(x)
+	}
+	risk.Abort()
+	if err := late.Read(key(0), key(1), nil); err != nil || len(late.out) != 1 {
+		t.Errorf("%d conflicts, %v", len(late.out), err)
+	}
+}

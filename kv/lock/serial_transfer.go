@@ -13,7 +13,7 @@ func (s *Serials) Transfer(from, to []kv.StorageID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	rows := to[0].Span()
-	for x := range s.list {
+	for x := range s.unseenAt(0) {
 		if x.successors == nil {
 			x.successors = map[uint32]uint32{}
 		}
