@@ -35,5 +35,5 @@ func (s *Session) Recycle() bool {
 	s.random = s.log.sampler // undoes setseed
 	s.applyWeakISN()         // undoes isn_weak
 	x := s.extensions()
-	return x.states.Shareable() && !s.vars.TakeSessionChanged() && s.temp.OID() == 0 && len(s.notify.Channels()) == 0 && len(x.libraries) == 0
+	return x.states.Shareable() && !s.vars.TakeSessionChanged() && s.temp.OID() == 0 && !s.notify.HasChannels() && len(x.libraries) == 0
 }

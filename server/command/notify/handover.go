@@ -51,7 +51,7 @@ func (b *Backend) Export() *Listener {
 	defer b.hub.mu.Unlock()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return &Listener{b.channels, b.pending.listens, slices.Clone(b.mu.inbox), b.hub.mu.relayed}
+	return &Listener{b.Channels(), b.pending.listens, slices.Clone(b.mu.inbox), b.hub.mu.relayed}
 }
 
 // Import continues an Export in a new session, whose transaction has pending notifications. l may be nil.
@@ -78,7 +78,7 @@ func (b *Backend) Import(pending []client.Notification, l *Listener) error {
 		b.receive(n)
 	}
 	for _, d := range p.mu.recent.notes {
-		if d.at > l.Through && d.database == b.env.Database.OID && slices.Contains(l.Channels, d.Channel) {
+		if _, listens := b.channels[d.Channel]; listens && d.at > l.Through && d.database == b.env.Database.OID {
 			b.receive(d.Notification)
 		}
 	}

@@ -3,6 +3,7 @@ package notify
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 
 	"datapunk/catalog/note"
 	"datapunk/internal/budget"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/pgwire/client"
@@ -31,7 +33,8 @@ type Backend struct {
 	env      *Env
 	hub      *Hub
 	pending  pending
-	channels []string
+	channels map[string]int // the value of listens when each was added
+	listens  int
 	imported kv.Timestamp // Listener.Through
 	mu       struct {
 		sync.Mutex
@@ -52,8 +55,13 @@ func (b *Backend) OnNotification(wake func()) {
 	b.mu.wake = wake
 }
 
-// Channels returns the channels that the session listens on.
-func (b *Backend) Channels() []string { return b.channels }
+// Channels returns the channels that the session listens on, oldest first.
+func (b *Backend) Channels() []string {
+	return slices.SortedFunc(maps.Keys(b.channels), func(x, y string) int { return b.channels[x] - b.channels[y] })
+}
+
+// HasChannels reports whether the session listens on any channel.
+func (b *Backend) HasChannels() bool { return len(b.channels) > 0 }
 
 // Listen queues a LISTEN for the commit.
 func (b *Backend) Listen(channel string) {
@@ -241,32 +249,40 @@ func (b *Backend) Commit(ctx context.Context) error {
 
 // applyListens applies LISTEN and UNLISTEN. The caller holds the Hub's lock.
 func (b *Backend) applyListens(listens []listenAction) {
-	p := b.hub
+	var left map[string]bool
+	leave := func(name string) {
+		delete(b.channels, name)
+		b.hub.remove(b, name)
+		maputil.Put(&left, name, true)
+	}
 	for _, l := range listens {
-		c := channel{b.env.Database.OID, l.Channel}
-		switch {
-		case !l.Stop:
-			if slices.Contains(b.channels, l.Channel) {
-				continue
+		switch _, has := b.channels[l.Channel]; {
+		case !l.Stop && !has:
+			b.listens++
+			maputil.Put(&b.channels, l.Channel, b.listens)
+			c, all := channel{b.env.Database.OID, l.Channel}, &b.hub.mu.listeners
+			maputil.Put(all, c, append((*all)[c], b))
+		case l.Stop && has:
+			leave(l.Channel)
+		case l.Stop && l.Channel == "":
+			for name := range b.channels {
+				leave(name)
 			}
-			if p.mu.listeners == nil {
-				p.mu.listeners = map[channel][]*Backend{}
-			}
-			b.channels = append(b.channels, l.Channel)
-			p.mu.listeners[c] = append(p.mu.listeners[c], b)
-		case l.Channel == "":
-			for _, name := range slices.Clone(b.channels) {
-				b.applyListens([]listenAction{{Channel: name, Stop: true}})
-			}
-		default:
-			b.channels = slices.DeleteFunc(b.channels, func(name string) bool { return name == l.Channel })
-			b.discard(l.Channel)
-			if rest := slices.DeleteFunc(p.mu.listeners[c], func(x *Backend) bool { return x == b }); len(rest) > 0 {
-				p.mu.listeners[c] = rest
-			} else {
-				delete(p.mu.listeners, c)
-			}
+			b.channels = nil
 		}
+	}
+	if left != nil {
+		b.discard(func(name string) bool { return left[name] })
+	}
+}
+
+// remove takes a session from the listeners of a channel. The caller holds the lock.
+func (p *Hub) remove(b *Backend, name string) {
+	c := channel{b.env.Database.OID, name}
+	if rest := slices.DeleteFunc(p.mu.listeners[c], func(x *Backend) bool { return x == b }); len(rest) > 0 {
+		p.mu.listeners[c] = rest
+	} else {
+		delete(p.mu.listeners, c)
 	}
 }
 
@@ -316,8 +332,13 @@ func (p *Hub) Relay(notified []note.Notification, last kv.Timestamp, follows boo
 // slowest returns the listener for which the most bytes wait, or nil if none do.
 func (p *Hub) slowest() (slowest *Backend) {
 	var most int64
+	seen := map[*Backend]bool{}
 	for _, listeners := range p.mu.listeners {
 		for _, b := range listeners {
+			if seen[b] {
+				continue
+			}
+			seen[b] = true
 			var sum int64
 			b.mu.Lock()
 			for _, n := range b.mu.inbox {
@@ -333,12 +354,10 @@ func (p *Hub) slowest() (slowest *Backend) {
 
 // disconnect stops delivery to a terminated session. Its own goroutine clears its channel list.
 func (p *Hub) disconnect(b *Backend) {
-	for c, listeners := range p.mu.listeners {
-		if i := slices.Index(listeners, b); i >= 0 {
-			p.mu.listeners[c] = slices.Delete(listeners, i, i+1)
-			b.discard(c.name)
-		}
+	for name := range b.channels { // which changes only under the Hub's lock
+		p.remove(b, name)
 	}
+	b.discard(func(string) bool { return true })
 }
 
 // receive takes a notification, and wakes the connection if it waits for its client.
@@ -353,15 +372,16 @@ func (b *Backend) receive(n client.Notification) {
 	}
 }
 
-// discard discards the notifications of a channel that were not sent.
-func (b *Backend) discard(channel string) {
+// discard drops the unsent notifications of the channels that match.
+func (b *Backend) discard(match func(channel string) bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mu.inbox = slices.DeleteFunc(b.mu.inbox, func(n client.Notification) bool {
-		if n.Channel == channel {
+		drop := match(n.Channel)
+		if drop {
 			b.hub.queued.Add(-size(n))
 		}
-		return n.Channel == channel
+		return drop
 	})
 }
 
