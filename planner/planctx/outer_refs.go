@@ -1,6 +1,7 @@
 package planctx
 
 import (
+	"maps"
 	"slices"
 
 	"datapunk/internal/maputil"
@@ -42,9 +43,9 @@ func (ctx *Context) OuterRefsOf(node plan.Node) OuterRefs {
 		o.Repeatable = false
 	}
 	inputs := node.Inputs()
+	fromInput := ctx.producedBy(inputs)
 	add := func(c OuterColumn) {
-		if ctx.OutputColumns(node)[c.Id] ||
-			slices.ContainsFunc(inputs, func(in plan.Node) bool { return ctx.OutputColumns(in)[c.Id] }) {
+		if ctx.OutputColumns(node)[c.Id] || fromInput(c.Id) {
 			return
 		}
 		i := slices.IndexFunc(o.Columns, func(have OuterColumn) bool { return have.Id == c.Id })
@@ -89,6 +90,21 @@ func (ctx *Context) OuterRefsOf(node plan.Node) OuterRefs {
 	}
 	maputil.Put(&ctx.outerRefs, node, o)
 	return o
+}
+
+// producedBy returns a test for the output columns of some nodes. Those of many, such as the inputs of an Append, are
+// collected in one set.
+func (ctx *Context) producedBy(nodes []plan.Node) func(expr.ColumnID) bool {
+	if len(nodes) <= 2 {
+		return func(id expr.ColumnID) bool {
+			return slices.ContainsFunc(nodes, func(n plan.Node) bool { return ctx.OutputColumns(n)[id] })
+		}
+	}
+	all := map[expr.ColumnID]bool{}
+	for _, n := range nodes {
+		maps.Copy(all, ctx.OutputColumns(n))
+	}
+	return func(id expr.ColumnID) bool { return all[id] }
 }
 
 // LoopParams returns the parameters of a nested loop, sorted: those columns of its left (outer) side that node, its
