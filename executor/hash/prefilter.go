@@ -61,9 +61,7 @@ func (t *Table) filteredFirsts(keys []*vector.Vector, sel []int32, hashes []uint
 	}
 	p.once.Do(func() {
 		p.filter = NewFilter(p.rows, 0)
-		for _, h := range t.hashes {
-			p.filter.set(h)
-		}
+		p.filter.setAll(t.hashes)
 	})
 	out = slices.Grow(out[:0], len(sel))[:len(sel)]
 	l.sel, l.places = slices.Grow(l.sel[:0], len(sel))[:len(sel)], slices.Grow(l.places[:0], len(sel))[:len(sel)]

@@ -36,11 +36,16 @@ const maxFilterWords = 512 << 10
 
 // NewFilter returns an empty Bloom filter sized for the given number of keys, which are compared under collation.
 func NewFilter(keys int, collation types.OID) *Filter {
+	n := filterWords(keys)
+	return &Filter{words: make([]uint64, n), mask: uint64(n - 1), collation: collation}
+}
+
+func filterWords(keys int) int {
 	n := 16
 	for n*keysPerWord < keys && n < maxFilterWords {
 		n *= 2
 	}
-	return &Filter{words: make([]uint64, n), mask: uint64(n - 1), collation: collation}
+	return n
 }
 
 // These limit the size of a filter that is an exact bitmap, so that zeroing it stays cheap relative to the join. It may
@@ -176,6 +181,16 @@ func (f *Filter) Add(v *vector.Vector, n int, sel []int32) {
 }
 
 func (f *Filter) set(h uint64) { f.words[h>>32&f.mask] |= 1<<(h&63) | 1<<(h>>6&63) }
+
+// setAll adds hashes to a filter, unless that is nil.
+func (f *Filter) setAll(hashes []uint64) {
+	if f == nil {
+		return
+	}
+	for _, h := range hashes {
+		f.set(h)
+	}
+}
 
 // bit returns 1 if the filter may contain hash h, and otherwise 0.
 func (f *Filter) bit(h uint64) int {

@@ -12,16 +12,19 @@ import (
 
 // Levels is a spilled set of keys that supports lookups at any time, for recursive UNION and hashed subplans. It is organized
 // like an LSM tree: each full table becomes a run sorted by hash, which is merged with the previous run while that is
-// less than twice as long. A sparse index in memory lets a lookup read only a block or two of each run.
+// less than twice as long. A sparse index in memory lets a lookup read only a block or two of each run, and a
+// Bloom filter spares it most of the runs that lack its key.
 type Levels struct {
-	space   *spill.Space
-	kind    spill.Kind
-	memory  *spill.Memory
-	columns []*types.Type // the hash, the keys, and perhaps a value
-	compare []kernel.Compare
-	list    []*level
-	order   []int32
-	found   []int32
+	space      *spill.Space
+	kind       spill.Kind
+	memory     *spill.Memory
+	columns    []*types.Type // the hash, the keys, and perhaps a value
+	compare    []kernel.Compare
+	list       []*level
+	order      []int32
+	found      []int32
+	unfiltered bool // the runs get no Bloom filters
+	blocksRead int  // by lookups
 }
 
 // level is one sorted run of a Levels.
@@ -31,6 +34,7 @@ type level struct {
 	block  *vector.Batch
 	number int      // of the current block
 	starts []uint64 // sparse index: the first hash of each block
+	filter *Filter  // of its hashes, or nil
 }
 
 // NewLevels returns an empty set for keys of the given types.
@@ -50,6 +54,9 @@ func (l *Levels) Size() int64 {
 	n := int64(0)
 	for _, v := range l.list {
 		n += v.reader.Size() + v.run.IndexSize() + 8*int64(len(v.starts))
+		if v.filter != nil {
+			n += 8 * int64(len(v.filter.words))
+		}
 	}
 	return n
 }
@@ -77,7 +84,10 @@ func (l *Levels) Put(t *Table, values *vector.Vector) error {
 	if err := w.Add(cols, l.order); err != nil {
 		return err
 	}
-	if err := l.finish(w); err != nil {
+	l.unfiltered = t.noPrefilter
+	filter := l.newFilter(t.Len())
+	filter.setAll(t.hashes)
+	if err := l.finish(w, filter); err != nil {
 		return err
 	}
 	for n := len(l.list); n > 1 && l.list[n-2].run.Rows < 2*l.list[n-1].run.Rows; n = len(l.list) {
@@ -104,12 +114,16 @@ func (l *Levels) merge(a, b *level) error {
 	if err != nil {
 		return err
 	}
+	a.filter, b.filter = nil, nil
+	filter := l.newFilter(int(a.run.Rows + b.run.Rows))
 	sides := [2]*vector.Batch{}
 	at := [2]int{}
 	readers := [2]*spill.Reader{a.run.NewReader(), b.run.NewReader()}
 	next := func(k int) (err error) {
 		at[k] = 0
-		sides[k], err = readers[k].Next()
+		if sides[k], err = readers[k].Next(); sides[k] != nil {
+			filter.setAll(vector.Of[uint64](sides[k].Cols[0])[:sides[k].N])
+		}
 		return err
 	}
 	if err := next(0); err != nil {
@@ -147,7 +161,19 @@ func (l *Levels) merge(a, b *level) error {
 	a.run.Release()
 	b.run.Release()
 	l.list = l.list[:len(l.list)-2]
-	return l.finish(w)
+	return l.finish(w, filter)
+}
+
+// newFilter returns an empty Bloom filter for a run, which takes at most a quarter of the operator's memory. It returns nil
+// if one of that size would reject too few keys.
+func (l *Levels) newFilter(keys int) *Filter {
+	const overload = 4 // with so many times the keys that it is sized for, a filter passes a sixth of the others
+	for sized := keys; !l.unfiltered && sized > 0 && sized >= keys/overload; sized /= 2 {
+		if words := filterWords(sized); !l.memory.Full(0, 4*8*int64(words)) && keys <= overload*keysPerWord*words {
+			return NewFilter(sized, 0)
+		}
+	}
+	return nil
 }
 
 func hashAt(b *vector.Batch, i int) uint64 { return vector.Of[uint64](b.Cols[0])[i] }
@@ -161,12 +187,12 @@ func (l *Levels) writer() (*spill.Writer, error) {
 }
 
 // finish completes the sorted run that w has written, and appends it to the set as its newest level.
-func (l *Levels) finish(w *spill.Writer) error {
+func (l *Levels) finish(w *spill.Writer, filter *Filter) error {
 	run, err := w.Finish()
 	if err != nil {
 		return err
 	}
-	l.list = append(l.list, &level{run: run, reader: run.NewReader(), starts: w.Fences})
+	l.list = append(l.list, &level{run: run, reader: run.NewReader(), starts: w.Fences, filter: filter})
 	return nil
 }
 
@@ -183,7 +209,7 @@ func (l *Levels) Find(keys []*vector.Vector, hashes []uint64, sel, out []int32, 
 	slices.SortFunc(l.order, func(a, b int32) int { return cmp.Compare(hashes[sel[a]], hashes[sel[b]]) })
 	for _, v := range l.list {
 		for _, k := range l.order {
-			if out[k] >= 0 {
+			if out[k] >= 0 || v.filter != nil && v.filter.bit(hashes[sel[k]]) == 0 {
 				continue
 			}
 			at, err := l.search(v, keys, int(sel[k]), hashes[sel[k]])
@@ -218,6 +244,7 @@ func (l *Levels) search(v *level, keys []*vector.Vector, i int, hash uint64) (in
 				return -1, err
 			}
 			v.number = n
+			l.blocksRead++
 		}
 		hashes := vector.Of[uint64](v.block.Cols[0])[:v.block.N]
 		for at, _ := slices.BinarySearch(hashes, hash); at < len(hashes) && hashes[at] == hash; at++ {
