@@ -218,9 +218,9 @@ func (w *tableWriter) newAction(child *desc.Relation, def *desc.ForeignKey, upda
 	// row references any key of the batch.
 	c.batch = func(events *vector.Batch) (done bool, err error) {
 		keys, whereAny, params := selectKeys(events)
-		using, joined := "", ""
+		using, from, joined := "", "", ""
 		if keys != "" {
-			using, joined = " USING "+keys, ", "+keys
+			using, from, joined = " USING "+keys, " FROM "+keys, ", "+keys
 		}
 		switch {
 		case params == nil:
@@ -228,7 +228,7 @@ func (w *tableWriter) newAction(child *desc.Relation, def *desc.ForeignKey, upda
 		case action == 'c' && !update:
 			return true, run("DELETE FROM "+name+" x"+using+whereAny, params)
 		case action == 'n':
-			return true, run("UPDATE "+name+" SET "+strings.Join(set, ", ")+whereAny, params)
+			return true, run("UPDATE "+name+" x SET "+strings.Join(set, ", ")+from+whereAny, params)
 		case action != 'a' && action != 'r' || w.env.Session.MayLook(w.Table.Desc) != nil:
 			return false, nil
 		}
