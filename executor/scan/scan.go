@@ -187,7 +187,8 @@ func (s *Table) findSpans() error {
 		return s.spans.addKeys(s.keyInput)
 	case n.Index == nil:
 		if tids := s.stored.tids; tids != nil {
-			if done, err := s.spans.byCachedTIDs(tids); done || err != nil {
+			s.segments.segments, s.segments.suspended = nil, nil // those of an earlier run
+			if done, err := s.spans.byTIDs(tids); done || err != nil {
 				return err
 			}
 		}

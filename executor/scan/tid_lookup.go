@@ -56,13 +56,37 @@ func (t *tidLookup) cacheTIDs(rows [][]byte, sel []int32, key func(int) []byte) 
 	}
 }
 
-// byCachedTIDs turns a scan for specific ctids into primary key lookups, using the keys in tidCache. It returns false
-// if a ctid is not cached or its entry is stale, in which case the whole table must be scanned.
-func (s *spanBuilder) byCachedTIDs(t *tidLookup) (bool, error) {
+// byTIDs queues the spans of the ctids that a scan is restricted to. It returns false if the whole table must be scanned.
+func (s *spanBuilder) byTIDs(t *tidLookup) (bool, error) {
 	if !s.env.Uses(optimization.TIDCache) {
 		return false, nil
 	}
 	t.from, t.to = 0, 0
+	l := t.wanted
+	if l == nil || len(l.keys) > 0 || l.in != nil || s.node.TIDs != nil || s.node.Reverse {
+		return s.byCachedTIDs(t)
+	}
+	from, to, err := l.rowNumbers()
+	if from >= to || err != nil {
+		return true, err
+	}
+	spans, rows, ok, err := s.tidSpans(from, to)
+	if err != nil {
+		return false, err
+	}
+	const rowsPerLookup = 16 // a scan reads so many in the time of a lookup by key
+	if !ok || uint64(rows/rowsPerLookup) > to-from {
+		if done, err := s.byCachedTIDs(t); done || !ok || err != nil {
+			return done, err
+		}
+	}
+	s.pending = append(s.pending, spans...)
+	return true, nil
+}
+
+// byCachedTIDs turns a scan for specific ctids into primary key lookups, using the keys in tidCache. It returns false
+// if a ctid is not cached or its entry is stale, in which case the rows must be found by a scan.
+func (s *spanBuilder) byCachedTIDs(t *tidLookup) (bool, error) {
 	numbers, known, err := s.wantedNumbers(t)
 	if !known || err != nil {
 		return false, err

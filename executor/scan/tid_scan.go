@@ -2,6 +2,7 @@ package scan
 
 import (
 	"encoding/binary"
+	"math"
 
 	"datapunk/executor/table"
 	"datapunk/kv"
@@ -54,25 +55,31 @@ func (s *spanBuilder) addTIDRange(l *keyRange) error {
 		}
 		return nil
 	}
-	from, to := uint64(0), ^uint64(0)
+	from, to, err := l.rowNumbers()
+	if from < to {
+		s.pending = append(s.pending, kv.Span{Start: s.rowKey(from), End: s.rowKey(to)})
+	}
+	return err
+}
+
+// rowNumbers returns the row numbers [from, to) within the bounds on ctid.
+func (l *keyRange) rowNumbers() (from, to uint64, err error) {
+	to = math.MaxUint64
 	for _, e := range l.low {
 		place, known, err := e.tid()
 		if !known || err != nil {
-			return err
+			return 0, 0, err
 		}
 		from = max(from, table.RowFrom(place, !e.inclusive))
 	}
 	for _, e := range l.high {
 		place, known, err := e.tid()
 		if !known || err != nil {
-			return err
+			return 0, 0, err
 		}
 		to = min(to, table.RowFrom(place, e.inclusive))
 	}
-	if from < to {
-		s.pending = append(s.pending, kv.Span{Start: s.rowKey(from), End: s.rowKey(to)})
-	}
-	return nil
+	return from, to, nil
 }
 
 // tid evaluates a bound on ctid. known is false if it is null.
