@@ -8,8 +8,8 @@ import (
 	"datapunk/types"
 )
 
-// maxCachedCircuits limits the circuits that a session keeps.
-const maxCachedCircuits = 32
+// maxCachedCircuits limits the circuits that a session keeps. That of a simple view takes about 40 kB.
+const maxCachedCircuits = 256
 
 // compiled is what a view's maintenance can use again. circuit and rows are nil until the first run.
 type compiled struct {

@@ -89,8 +89,8 @@ func (m Maintainer) Capture(table *desc.Relation) (dml.Capture, error) {
 	if err != nil || len(catalog.DataflowStates(snapshot)) == 0 {
 		return nil, err
 	}
-	c, affected := &capture{m: m}, map[types.OID]bool{}
-	for _, state := range catalog.DataflowStates(snapshot) {
+	c, g, affected := &capture{m: m}, graphOf(snapshot), map[types.OID]bool{}
+	for _, state := range g.readersOf(snapshot, table) {
 		if taps := tapsOf(snapshot, state.Dataflow.Feeds, table); taps != nil {
 			c.subscribers = append(c.subscribers, subscriber{state: state, queues: queues(snapshot, state), taps: taps})
 		}
@@ -98,18 +98,9 @@ func (m Maintainer) Capture(table *desc.Relation) (dml.Capture, error) {
 	if c.subscribers == nil {
 		return nil, nil
 	}
-	findAffected(snapshot, table, affected)
+	g.findAffected(snapshot, table, affected)
 	c.affected = slices.Sorted(maps.Keys(affected))
 	return c, nil
-}
-
-func findAffected(s catalog.Snapshot, table *desc.Relation, found map[types.OID]bool) {
-	for _, state := range catalog.DataflowStates(s) {
-		if d := state.Dataflow; !queues(s, state) && !found[d.View] && tapsOf(s, d.Feeds, table) != nil {
-			found[d.View] = true
-			findAffected(s, s.Relation(d.View), found)
-		}
-	}
 }
 
 func (c *capture) Lock() error {

@@ -3,6 +3,7 @@ package incremental
 import (
 	"maps"
 	"slices"
+	"sort"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -100,10 +101,10 @@ func (d *delta) reached(s catalog.Snapshot) []types.OID {
 	if len(d.views) == 1 && len(catalog.DataflowStates(s)) == 1 {
 		return d.views
 	}
-	found := map[types.OID]bool{}
+	g, found := graphOf(s), map[types.OID]bool{}
 	for _, view := range d.views {
 		found[view] = true
-		findAffected(s, s.Relation(view), found)
+		g.findAffected(s, s.Relation(view), found)
 	}
 	return slices.Sorted(maps.Keys(found))
 }
@@ -163,39 +164,30 @@ func (m Maintainer) BeforeDDL(u logical.Utility) error {
 // applyAfter runs the circuits over the pending changes that are later than applied, and over those that this causes in further
 // views. Each view runs after all that it reads.
 func (m Maintainer) applyAfter(s catalog.Snapshot, applied *delta) error {
-	l := m.env.Local()
-	var waiting []*delta
+	l, heights := m.env.Local(), graphOf(s).heights
+	waiting := map[types.OID][]*delta{}
+	var views []types.OID // the keys of waiting, by height and then by their first change
 	for ; ; applied = nil {
-		known := len(waiting)
+		var added []*delta
 		for d := l.pending; d != applied; d = d.previous {
-			waiting = append(waiting, d)
+			added = append(added, d)
 		}
-		if l.pending = nil; len(waiting) == 0 {
+		for _, d := range slices.Backward(added) {
+			if waiting[d.view] == nil {
+				at := sort.Search(len(views), func(i int) bool { return heights[views[i]] > heights[d.view] })
+				views = slices.Insert(views, at, d.view)
+			}
+			waiting[d.view] = append(waiting[d.view], d)
+		}
+		if l.pending = nil; len(views) == 0 {
 			return nil
 		}
-		slices.Reverse(waiting[known:])
-		view := waiting[0].view
-		for _, d := range waiting {
-			if d.view != view && height(s, d.view) < height(s, view) {
-				view = d.view
-			}
-		}
-		isOther := func(d *delta) bool { return d.view != view }
-		if err := m.applyTo(s, view, slices.DeleteFunc(slices.Clone(waiting), isOther)); err != nil {
+		if err := m.applyTo(s, views[0], waiting[views[0]]); err != nil {
 			return err
 		}
-		waiting = slices.DeleteFunc(waiting, func(d *delta) bool { return !isOther(d) })
+		delete(waiting, views[0])
+		views = views[1:]
 	}
-}
-
-// height is the length of the longest chain of incremental views that ends in a relation.
-func height(s catalog.Snapshot, relation types.OID) (n int) {
-	if state := catalog.DataflowState(s, relation); state != nil {
-		for _, f := range state.Dataflow.Feeds {
-			n = max(n, 1+height(s, f.Table))
-		}
-	}
-	return n
 }
 
 func (m Maintainer) applyTo(s catalog.Snapshot, view types.OID, deltas []*delta) error {

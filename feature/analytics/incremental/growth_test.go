@@ -1,0 +1,27 @@
+package incremental_test
+
+import (
+	"fmt"
+	"testing"
+
+	"datapunk/internal/testsize"
+	"datapunk/server/nodetest"
+)
+
+// An insert allocates in proportion to the views of its table, and nothing for the views of others.
+func TestManyViews(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t, "autovacuum=off")
+	n.Run("CREATE TABLE few (g int, v int); CREATE TABLE many (g int, v int)")
+	allocations := func(table string, views int) float64 {
+		for i := range views {
+			n.Run(view(fmt.Sprint(table, i), "on", fmt.Sprintf("SELECT g, sum(v + %d) FROM %s GROUP BY g", i, table)))
+		}
+		return testing.AllocsPerRun(20, func() { n.Run("INSERT INTO " + table + " VALUES (1, 1)") })
+	}
+	few, many, beside := allocations("few", 5), allocations("many", 50), allocations("few", 0)
+	if many > 12*few || beside > 1.5*few {
+		t.Errorf("%.0f allocations under 5 views, %.0f under 50, and %.0f under 5 beside 50", few, many, beside)
+	}
+	n.Want("TABLE many49", "1|1050")
+}
