@@ -18,7 +18,7 @@ func (s *Search) values(q *logical.Query) (plan.Node, error) {
 		}
 		return s.project(&plan.Result{Base: plan.Base{Est: plan.Estimate{Rows: 1, Total: 0.01}}}, targets)
 	}
-	v := &plan.Values{}
+	v := &plan.Values{Rows: slices.Grow([][]expr.Expr(nil), len(q.Rows))}
 	for _, r := range q.Rows {
 		row, err := s.prepareExprs(r)
 		if err != nil {

@@ -9,8 +9,10 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/stack"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
+	"datapunk/sql/parser"
 	"datapunk/types"
 )
 
@@ -236,9 +238,10 @@ func (b *Binder) valuesOrder(s *scope, n *pg.SelectStmt) error {
 // valuesLists binds the rows of VALUES, and coerces each column to its common type. If coerce is given, it does the coercion
 // instead, for each row before the next is bound, and DEFAULT is allowed as a value.
 func (b *Binder) valuesLists(s *scope, lists []*pg.Node, targets []expr.Typing, coerce func(row []expr.Expr, items []*pg.Node) error) ([][]expr.Expr, []expr.Typing, error) {
-	var rows [][]expr.Expr
-	for _, l := range lists {
-		items := l.GetList().Items
+	rows := make([][]expr.Expr, 0, len(lists))
+	var locations []int32 // of all values, by row, unless coerce is given
+	for items := range parser.Rows(lists) {
+		stack.Poll()
 		row := make([]expr.Expr, 0, len(items))
 		for _, i := range items {
 			if len(row) < len(targets) {
@@ -258,6 +261,9 @@ func (b *Binder) valuesLists(s *scope, lists []*pg.Node, targets []expr.Typing, 
 			for _, t := range list {
 				row = append(row, t.Expr)
 			}
+			if len(row) > mostTargets && coerce == nil && !b.stored {
+				return nil, nil, errManyTargets()
+			}
 		}
 		if len(rows) > 0 && len(row) != len(rows[0]) {
 			return nil, nil, b.Errorf(Location(items[0]), pgerr.SyntaxError, "VALUES lists must all be the same length")
@@ -265,6 +271,10 @@ func (b *Binder) valuesLists(s *scope, lists []*pg.Node, targets []expr.Typing, 
 		if coerce != nil {
 			if err := coerce(row, items); err != nil {
 				return nil, nil, err
+			}
+		} else {
+			for c := range row {
+				locations = append(locations, Location(items[min(c, len(items)-1)]))
 			}
 		}
 		rows = append(rows, row)
@@ -278,7 +288,8 @@ func (b *Binder) valuesLists(s *scope, lists []*pg.Node, targets []expr.Typing, 
 		column := make([]expr.Expr, len(rows))
 		where := make([]int32, len(rows))
 		for r := range rows {
-			column[r], where[r] = rows[r][c], Location(lists[r].GetList().Items[min(c, len(lists[r].GetList().Items)-1)])
+			column[r], where[r] = rows[r][c], locations[r*len(columns)+c]
+			rows[r][c] = nil // so that a literal is freed once it is converted
 		}
 		t, err := b.toCommon(column, "VALUES", where)
 		if err != nil {

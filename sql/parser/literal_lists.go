@@ -26,6 +26,7 @@ type shortened struct {
 	text  []byte // nil if nothing was cut
 	cuts  map[int32]*cut
 	saved int // bytes
+	nodes int // the literals of rows for which nodes were made
 	literals
 }
 
@@ -65,7 +66,13 @@ func (s *shortened) list(open int) int {
 	}
 	var rows []*pg.Node
 	second, from, last := int32(0), 0, end
-	for at := s.another(end); at > 0 && s.sql[open] == '('; at = s.another(last) {
+	for at := another(s.sql, end); at > 0 && s.sql[open] == '('; at = another(s.sql, last) {
+		if s.nodes >= maxUnpacked && len(rows) >= manyRows {
+			if packed, end := pack(s.sql, at); packed != nil {
+				rows, last = append(rows, packed), end
+				continue
+			}
+		}
 		row, end := s.row(s.sql, at)
 		if row == nil {
 			break
@@ -74,7 +81,7 @@ func (s *shortened) list(open int) int {
 			second, from = offset(row[0]), end
 			continue
 		}
-		rows = append(rows, s.listOf(row))
+		rows, s.nodes = append(rows, s.listOf(row)), s.nodes+len(row)
 	}
 	switch {
 	case len(rows) >= manyRows:
@@ -87,12 +94,12 @@ func (s *shortened) list(open int) int {
 }
 
 // another returns the offset of the row after the one that ends at end, or 0.
-func (s *shortened) another(end int) int {
-	i := blanks(s.sql, end)
-	if i == len(s.sql) || s.sql[i] != ',' {
+func another(sql string, end int) int {
+	i := blanks(sql, end)
+	if i == len(sql) || sql[i] != ',' {
 		return 0
 	}
-	if i = blanks(s.sql, i+1); i == len(s.sql) || s.sql[i] != '(' {
+	if i = blanks(sql, i+1); i == len(sql) || sql[i] != '(' {
 		return 0
 	}
 	return i

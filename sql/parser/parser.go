@@ -10,6 +10,7 @@
 //	P4  Words that became keywords after PostgreSQL 15 are identifiers, except in ParseAt (words.c).
 //	P5  It ends a string literal at a comment between its parts (skip.go), and its Go API cannot turn off
 //	    standard_conforming_strings (backslash.go). Such texts are rewritten before parsing.
+//	P6  Its nodes are large. The rows of a very long VALUES stay text, and must be read by Rows (packed_rows.go).
 package parser
 
 import (

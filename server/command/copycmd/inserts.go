@@ -10,13 +10,14 @@ import (
 	"datapunk/ext/object"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
+	"datapunk/sql/parser"
 	"datapunk/types"
 )
 
 // ReplaceDroppedRoles applies object.WithoutDroppedRole to a bound INSERT … VALUES, which a dump may have in place of COPY.
 func ReplaceDroppedRoles(c catalog.Snapshot, statement *pg.Node, q *logical.Query) {
 	lists := statement.GetInsertStmt().GetSelectStmt().GetSelectStmt().GetValuesLists()
-	if len(lists) == 0 || q.Change == nil || q.Change.Source == nil || len(q.Change.Source.Rows) != len(lists) {
+	if len(lists) == 0 || q.Change == nil || q.Change.Source == nil || len(q.Change.Source.Rows) < len(lists) {
 		return
 	}
 	table, rows := q.Change.Table.Relation, q.Change.Source.Rows
@@ -24,9 +25,9 @@ func ReplaceDroppedRoles(c catalog.Snapshot, statement *pg.Node, q *logical.Quer
 		if int(number) > len(table.Columns) || table.Columns[number-1].Type != types.OIDRegrole || !ext.KindTable(c.Schema(table.Schema).Name, table.Name) {
 			continue
 		}
-		for i, list := range lists {
-			items, regrole := list.GetList().GetItems(), c.Type(types.OIDRegrole)
-			if len(items) != len(rows[i]) || k >= len(items) {
+		i, regrole := -1, c.Type(types.OIDRegrole)
+		for items := range parser.Rows(lists) {
+			if i++; i >= len(rows) || len(items) != len(rows[i]) || k >= len(items) {
 				continue
 			}
 			if oid, err := strconv.ParseUint(object.WithoutDroppedRole(regrole, items[k].GetAConst().GetSval().GetSval()), 10, 32); err == nil {
