@@ -195,12 +195,16 @@ func (a *Aggregate) begin() error {
 		}
 		lists = [][]int{all}
 	}
+	grown := budget.Growth{Stop: a.env.Interrupt} // thousands of empty tables with many keys are large too
 	for place, list := range lists {
 		s, err := a.newSet(place, list)
 		if err != nil {
 			return err
 		}
 		a.sets = append(a.sets, s)
+		if err := grown.Add(int(s.table.Size())); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -8,6 +8,8 @@
 //	B2  Every ColumnID is unique within a statement.
 //	B3  Every user error has a SQLSTATE, and a position if the parse tree provides one.
 //	B4  Binding a stored definition runs no user code.
+//	B5  Statements are bound under stack.Interruptible. Each step of a loop over users' input polls, mostly by binding or
+//	    walking an expression, reading a qualified name (Names) or allocating a column.
 package bind
 
 import (
@@ -277,6 +279,7 @@ func (b *Binder) change(node *pg.Node, parent *scope) (*logical.Query, error) {
 
 // newColumn allocates a ColumnID that belongs to q.
 func (ct *columnTable) newColumn(q *query) expr.ColumnID {
+	stack.Poll()
 	ct.nextID++
 	ct.home.set(ct.nextID, q)
 	return ct.nextID
@@ -439,6 +442,7 @@ func (b *Binder) open(parent *scope, with *pg.WithClause) (*scope, error) {
 
 // Names returns the strings in a list of String nodes.
 func Names(list []*pg.Node) []string {
+	stack.Poll()
 	out := make([]string, len(list))
 	for i, n := range list {
 		if s := n.GetString_(); s != nil {

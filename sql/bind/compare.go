@@ -154,6 +154,11 @@ func (b *Binder) rowCompare(s *scope, op string, left, right []expr.Expr, locati
 		return &expr.And{Typing: expr.Bool(), Args: list}, nil
 	case "<>":
 		return &expr.Or{Typing: expr.Bool(), Args: list}, nil
+	}
+	if err := b.mayRepeat(list...); err != nil { // an order also tests each pair for equality
+		return nil, err
+	}
+	switch bare {
 	case "<", "<=", ">", ">=":
 		r := &expr.RowCompare{Typing: expr.Bool(), Op: bare, Calls: calls}
 		for i := range calls {
@@ -254,20 +259,31 @@ func (b *Binder) distinctPair(s *scope, left, right expr.Expr, not bool, locatio
 	return &expr.Distinct{Typing: expr.Bool(), Call: call, Not: not}, nil
 }
 
-// mostTwice limits the number of nodes in the first operand of BETWEEN. The operand appears in two comparisons, so each nested
-// BETWEEN doubles the expression.
-const mostTwice = 100_000
+// mostRepeated is the size, in nodes, up to which an operand may always appear in several comparisons.
+const mostRepeated = 100_000
+
+// mayRepeat fails if one of the operands that a construct uses several times is far larger than the text. Each nested construct
+// of that kind multiplies the expression.
+func (b *Binder) mayRepeat(operands ...expr.Expr) error {
+	const nodesPerExpression = 4 // with its casts and implied comparisons
+	for _, e := range operands {
+		if expr.HasMoreNodes(e, mostRepeated+nodesPerExpression*b.expressions) {
+			return pgerr.TooDeep()
+		}
+	}
+	return nil
+}
 
 func (b *Binder) between(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 	value, err := b.expr(s, n.Lexpr)
 	if err != nil {
 		return nil, err
 	}
-	if expr.HasMoreNodes(value, mostTwice) {
-		return nil, pgerr.TooDeep()
-	}
 	bounds, err := b.exprs(s, n.Rexpr.GetList().Items)
 	if err != nil {
+		return nil, err
+	}
+	if err := b.mayRepeat(value); err != nil {
 		return nil, err
 	}
 	compare := func(op string, bound int) (expr.Expr, error) {
@@ -298,6 +314,9 @@ func (b *Binder) between(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 	e, err := both(0, 1, not)
 	if err != nil || n.Kind == pg.A_Expr_Kind_AEXPR_BETWEEN || n.Kind == pg.A_Expr_Kind_AEXPR_NOT_BETWEEN {
 		return e, err
+	}
+	if err := b.mayRepeat(bounds...); err != nil {
+		return nil, err
 	}
 	f, err := both(1, 0, not)
 	if err != nil {
@@ -358,6 +377,11 @@ func (b *Binder) inList(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 			return nil, err
 		}
 		list = append(list, test)
+	}
+	if len(list) > 1 {
+		if err := b.mayRepeat(left); err != nil {
+			return nil, err
+		}
 	}
 	return chain(list, not), nil
 }
@@ -540,6 +564,9 @@ func (b *Binder) subLink(s *scope, n *pg.SubLink) (expr.Expr, error) {
 		}
 		left, err := b.expr(s, n.Testexpr)
 		if err != nil {
+			return nil, err
+		}
+		if err := b.mayRepeat(left); err != nil { // it is in Left and in Tests
 			return nil, err
 		}
 		sub.Left = []expr.Expr{left}

@@ -482,9 +482,9 @@ func (b *Binder) rowExpr(s *scope, n *pg.RowExpr) (expr.Expr, error) {
 		for _, t := range list {
 			r.Fields = append(r.Fields, t.Expr)
 		}
-	}
-	if len(r.Fields) > 1664 {
-		return nil, b.Errorf(n.Location, pgerr.TooManyColumns, "ROW expressions can have at most 1664 entries")
+		if len(r.Fields) > mostTargets {
+			return nil, b.Errorf(n.Location, pgerr.TooManyColumns, "ROW expressions can have at most %d entries", mostTargets)
+		}
 	}
 	return r, nil
 }

@@ -15,146 +15,71 @@ import (
 	"datapunk/types"
 )
 
-// maxSets bounds the grouping sets of one query, as PostgreSQL does.
-const maxSets = 4096
-
 // groupBy binds GROUP BY with its grouping sets.
 func (b *Binder) groupBy(s *scope, n *pg.SelectStmt) error {
 	q := s.q
 	if len(n.GroupClause) == 0 {
 		return nil
 	}
-	var sets [][]int
 	plain := !slices.ContainsFunc(n.GroupClause, func(n *pg.Node) bool { return n.GetGroupingSet() != nil })
 	named := &outputKeys{apart: !plain}
+	var items []logical.GroupItem
 	for _, node := range n.GroupClause {
-		these, item, err := b.groupItem(s, named, node)
+		item, err := b.groupItem(s, named, node)
 		if err != nil {
 			return err
 		}
-		q.out.Groups = append(q.out.Groups, item)
-		if sets == nil {
-			sets = these
-			continue
-		}
-		// Several items form the cross product of their sets.
-		var product [][]int
-		for _, x := range sets {
-			for _, y := range these {
-				product = append(product, union(x, y))
-			}
-		}
-		if len(product) > maxSets {
-			return pgerr.New(pgerr.StatementTooComplex, "too many grouping sets present (maximum 4096)")
-		}
-		sets = product
+		items = append(items, item)
 	}
-	named.separate(q.out)
-	if n.GroupDistinct {
-		sets = distinctSets(sets)
-	}
-	if plain || len(sets) == 1 && len(q.out.GroupBy) > 0 { // one set is all of GROUP BY
-		q.out.Groups = nil
+	if named.separate(q.out); plain {
 		return nil
 	}
-	q.out.Sets, q.out.GroupDistinct = sets, n.GroupDistinct
+	if !b.stored && exceedsMaxSets(items) {
+		return pgerr.Newf(pgerr.StatementTooComplex, "too many grouping sets present (maximum %d)", maxSets)
+	}
+	sets := expandGroups(items, len(q.out.GroupBy))
+	if n.GroupDistinct {
+		sets = distinctSets(sets, len(q.out.GroupBy))
+	}
+	if len(sets) > 1 || len(q.out.GroupBy) == 0 { // one set is all of GROUP BY
+		q.out.Groups, q.out.Sets, q.out.GroupDistinct = items, sets, n.GroupDistinct
+	}
 	return nil
 }
 
-func union(x, y []int) []int {
-	out := append([]int(nil), x...)
-next:
-	for _, k := range y {
-		for _, h := range out {
-			if h == k {
-				continue next
-			}
-		}
-		out = append(out, k)
-	}
-	return out
-}
-
-func distinctSets(sets [][]int) [][]int {
-	var out [][]int
-next:
-	for _, x := range sets {
-		for _, y := range out {
-			if len(x) == len(y) && len(union(x, y)) == len(x) {
-				continue next
-			}
-		}
-		out = append(out, x)
-	}
-	return out
-}
-
-// groupItem returns the grouping sets of one item, and the item.
-func (b *Binder) groupItem(s *scope, named *outputKeys, node *pg.Node) ([][]int, logical.GroupItem, error) {
-	var item logical.GroupItem
+// groupItem binds one item of GROUP BY or GROUPING SETS.
+func (b *Binder) groupItem(s *scope, named *outputKeys, node *pg.Node) (item logical.GroupItem, err error) {
 	g := node.GetGroupingSet()
 	if g == nil {
-		set, err := b.groupKeys(s, named, node)
-		item.Keys = set
-		return [][]int{set}, item, err
+		item.Keys, err = b.groupKeys(s, named, node)
+		return item, err
 	}
 	switch g.Kind {
 	case pg.GroupingSetKind_GROUPING_SET_EMPTY:
-		return [][]int{{}}, item, nil
-	case pg.GroupingSetKind_GROUPING_SET_ROLLUP, pg.GroupingSetKind_GROUPING_SET_CUBE:
-		var parts [][]int
-		for _, c := range g.Content {
-			set, err := b.groupKeys(s, named, c)
-			if err != nil {
-				return nil, item, err
-			}
-			parts = append(parts, set)
-			item.Parts = append(item.Parts, logical.GroupItem{Keys: set})
-		}
-		var sets [][]int
-		if item.Kind = logical.Cube; g.Kind == pg.GroupingSetKind_GROUPING_SET_ROLLUP {
-			item.Kind = logical.Rollup
-			for k := len(parts); k >= 0; k-- {
-				var set []int
-				for _, p := range parts[:k] {
-					set = union(set, p)
-				}
-				sets = append(sets, set)
-			}
-			return sets, item, nil
-		}
-		if len(parts) > 12 {
-			return nil, item, b.Errorf(g.Location, pgerr.TooManyColumns, "CUBE is limited to 12 elements")
-		}
-		// All subsets, the full one first, as PostgreSQL lists them.
-		for k := 1<<len(parts) - 1; k >= 0; k-- {
-			var set []int
-			for i, p := range parts {
-				if k&(1<<(len(parts)-1-i)) != 0 {
-					set = union(set, p)
-				}
-			}
-			sets = append(sets, set)
-		}
-		return sets, item, nil
+	case pg.GroupingSetKind_GROUPING_SET_ROLLUP:
+		item.Kind = logical.Rollup
+	case pg.GroupingSetKind_GROUPING_SET_CUBE:
+		item.Kind = logical.Cube
 	case pg.GroupingSetKind_GROUPING_SET_SETS:
-		var sets [][]int
 		item.Kind = logical.GroupingSets
-		for _, c := range g.Content {
-			these, part, err := b.groupItem(s, named, c)
-			if err != nil {
-				return nil, item, err
-			}
-			sets = append(sets, these...)
-			if part.Kind == logical.GroupingSets { // its sets are among these
-				item.Parts = append(item.Parts, part.Parts...)
-			} else {
-				item.Parts = append(item.Parts, part)
-			}
-		}
-		return sets, item, nil
+	default:
+		return item, pgerr.Internal("unknown grouping set %v", g.Kind)
 	}
-	return nil, item, pgerr.Internal("unknown grouping set %v", g.Kind)
+	for _, c := range g.Content {
+		part, err := b.groupItem(s, named, c)
+		if err != nil {
+			return item, err
+		}
+		if part.Kind == logical.GroupingSets { // its sets are among these
+			item.Parts = append(item.Parts, part.Parts...)
+		} else {
+			item.Parts = append(item.Parts, part)
+		}
+	}
+	if item.Kind == logical.Cube && len(item.Parts) > maxCube {
+		return item, b.Errorf(g.Location, pgerr.TooManyColumns, "CUBE is limited to %d elements", maxCube)
+	}
+	return item, nil
 }
 
 // groupKeys returns the keys of an expression, or of (a, b).
@@ -166,7 +91,7 @@ func (b *Binder) groupKeys(s *scope, named *outputKeys, node *pg.Node) ([]int, e
 			if err != nil {
 				return nil, err
 			}
-			set = union(set, k)
+			set = sliceutil.AppendUnique(set, k...)
 		}
 		return set, nil
 	}
@@ -177,7 +102,7 @@ func (b *Binder) groupKeys(s *scope, named *outputKeys, node *pg.Node) ([]int, e
 			if err != nil {
 				return nil, err
 			}
-			set = union(set, k)
+			set = sliceutil.AppendUnique(set, k...)
 		}
 		return set, nil
 	}
@@ -219,6 +144,9 @@ func (b *Binder) groupKeys(s *scope, named *outputKeys, node *pg.Node) ([]int, e
 		if expr.Equal(g, e) && (!named.apart || named.places[i] == place) {
 			return []int{i}, nil
 		}
+	}
+	if len(q.out.GroupBy) >= mostTargets && !b.stored { // in PostgreSQL each key is a target
+		return nil, errManyTargets()
 	}
 	q.out.GroupBy, named.places = append(q.out.GroupBy, e), append(named.places, place)
 	return []int{len(q.out.GroupBy) - 1}, nil
@@ -423,8 +351,8 @@ func (c *groupCheck) dependent(col *expr.Column) bool {
 				}
 				for at, g := range c.q.out.GroupBy {
 					k, ok := g.(*expr.Column)
-					somewhereNull := slices.ContainsFunc(c.q.out.Sets, func(set []int) bool { return !slices.Contains(set, at) })
-					in = in || ok && k.ID == cols[i].ID && !somewhereNull
+					lacks := func(set []int) bool { return !slices.Contains(set, at) }
+					in = in || ok && k.ID == cols[i].ID && !slices.ContainsFunc(c.q.out.Sets, lacks)
 				}
 			}
 			if !in {

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
+	"datapunk/internal/stack"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 )
@@ -178,6 +179,7 @@ type alteration struct {
 }
 
 func (t *alteration) column(name string) (int16, *desc.Column, error) {
+	stack.Poll()
 	for i := range t.columns {
 		if c := &t.columns[i]; c.Name == name && !c.Dropped {
 			return int16(i + 1), c, nil

@@ -1,10 +1,12 @@
 package ddl
 
 import (
+	"cmp"
 	"slices"
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/bind"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -41,7 +43,7 @@ func (b *Binder) AddedSequences(n *pg.AlterTableStmt) (*desc.Relation, *logical.
 		}
 		exists[d.Colname] = true
 		col, serial, err := b.columnDef(d, len(made.Columns))
-		if err != nil {
+		if err != nil || checkColumnCount(len(rel.Columns)+len(made.Columns)+1) != nil {
 			return nil, nil
 		}
 		if made.Columns = append(made.Columns, *col); serial != nil {
@@ -71,14 +73,17 @@ func (t *alteration) addColumn(c *pg.AlterTableCmd) ([]logical.Action, error) {
 	// Bind it as the only new column of a table that has all the others.
 	place := len(t.columns)
 	col, serial, err := b.columnDef(d, place)
-	if err != nil {
+	if err = cmp.Or(err, checkColumnCount(place+1)); err != nil {
 		return nil, err
 	}
 	made := &logical.CreateTable{Name: t.rel.Name, Columns: append(t.columns, *col)}
 	if serial != nil {
 		made.Serial = append(made.Serial, *serial)
 	}
-	scope := b.TableScope(t.rel.Schema, t.rel.Name, made.Columns)
+	var scope *bind.TableScope
+	if len(d.Constraints) > 0 {
+		scope = b.TableScope(t.rel.Schema, t.rel.Name, made.Columns)
+	}
 	if err := b.constraintAttributes(d.Constraints); err != nil {
 		return nil, err
 	}

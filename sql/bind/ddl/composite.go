@@ -1,6 +1,8 @@
 package ddl
 
 import (
+	"cmp"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
@@ -35,7 +37,7 @@ func (b *Binder) createComposite(n *pg.CompositeTypeStmt) (logical.Utility, erro
 // attribute adds an attribute to a composite type. It has only a type and a collation.
 func (t *alteration) attribute(d *pg.ColumnDef) error {
 	c, serial, err := t.b.columnDef(d, len(t.columns))
-	if err != nil {
+	if err = cmp.Or(err, checkColumnCount(len(t.columns)+1)); err != nil {
 		return err
 	}
 	if serial != nil {

@@ -520,10 +520,13 @@ func (b *Binder) isNewTable(n *pg.RangeVar) bool {
 	return false
 }
 
+// maxColumns limits the columns of a relation, including an index.
+const maxColumns = 1600
+
 // checkColumnCount rejects more columns than a relation or a composite type may have.
 func checkColumnCount(n int) error {
-	if n > 1600 {
-		return pgerr.New(pgerr.TooManyColumns, "tables can have at most 1600 columns")
+	if n > maxColumns {
+		return pgerr.Newf(pgerr.TooManyColumns, "tables can have at most %d columns", maxColumns)
 	}
 	return nil
 }

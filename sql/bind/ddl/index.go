@@ -38,8 +38,11 @@ func (b *Binder) tableMethod(name string, partitioned bool) (types.OID, error) {
 	return id.OID, err
 }
 
-// method finds an index access method and checks that it has the required capabilities.
-func (b *Binder) method(name string, unique, include, several, excludes bool) (*access.Method, error) {
+// method finds an index access method and checks that it has the required capabilities, for so many key and INCLUDE columns.
+func (b *Binder) method(name string, keys, included int, unique, excludes bool) (*access.Method, error) {
+	if keys+included > maxColumns {
+		return nil, pgerr.Newf(pgerr.TooManyColumns, "cannot use more than %d columns in an index", maxColumns)
+	}
 	m := access.Methods[name]
 	if system.IndexMethod(b.Catalog, name) == 0 {
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "access method \"%s\" does not exist", name)
@@ -48,9 +51,9 @@ func (b *Binder) method(name string, unique, include, several, excludes bool) (*
 	switch {
 	case unique && !m.Unique:
 		what = "unique indexes"
-	case include && !m.Include:
+	case included > 0 && !m.Include:
 		what = "included columns"
-	case several && !m.Several:
+	case keys > 1 && !m.Several:
 		what = "multicolumn indexes"
 	case excludes && !m.Excludes:
 		what = "exclusion constraints"
@@ -160,7 +163,7 @@ func (b *Binder) newIndex(n *pg.IndexStmt, rel *desc.Relation, s *bind.TableScop
 		b.Noticef(pgerr.SuccessfulCompletion, "substituting access method \"gist\" for obsolete method \"rtree\"")
 		n.AccessMethod = "gist"
 	}
-	method, err := b.method(n.AccessMethod, n.Unique, len(n.IndexIncludingParams) > 0, len(n.IndexParams) > 1, false)
+	method, err := b.method(n.AccessMethod, len(n.IndexParams), len(n.IndexIncludingParams), n.Unique, false)
 	if err != nil {
 		return nil, err
 	}
@@ -360,7 +363,7 @@ func (b *Binder) exclusion(s *bind.TableScope, k *pg.Constraint, c *logical.Cons
 	if err != nil {
 		return err
 	}
-	method, err := b.method(k.AccessMethod, false, len(k.Including) > 0, len(k.Exclusions) > 1, true)
+	method, err := b.method(k.AccessMethod, len(k.Exclusions), len(k.Including), false, true)
 	if err != nil {
 		return err
 	}

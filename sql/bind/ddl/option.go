@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/stack"
 	"datapunk/sql/bind"
 	"datapunk/sql/parser"
 
@@ -13,6 +14,7 @@ import (
 
 // optionText returns the value of an option as text.
 func optionText(n *pg.Node) string {
+	stack.Poll()
 	if n == nil {
 		return "true"
 	}

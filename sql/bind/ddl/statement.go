@@ -3,6 +3,7 @@ package ddl
 import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/stack"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -12,6 +13,10 @@ import (
 
 // Bind binds a statement that changes the catalog.
 func (b *Binder) Bind(node *pg.Node) (logical.Utility, error) {
+	return stack.Interruptible(b.Interrupt, func() (logical.Utility, error) { return b.statement(node) })
+}
+
+func (b *Binder) statement(node *pg.Node) (logical.Utility, error) {
 	b.BeginDefinition(node)
 	switch n := node.Node.(type) {
 	case *pg.Node_CreateStmt:
