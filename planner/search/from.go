@@ -328,14 +328,11 @@ func (s *Search) scanRelation(r *joinorder.Relation) (plan.Node, error) {
 		node, err := s.functionScan(f, r.Conds)
 		return addMark(node, f.Mark), err
 	case *logical.ValuesRef:
-		v := &plan.Values{}
-		for _, row := range f.Rows {
-			list, err := s.prepareExprs(row)
-			if err != nil {
-				return nil, err
-			}
-			v.Rows = append(v.Rows, list)
+		rows, err := s.prepareRows(f.Rows)
+		if err != nil {
+			return nil, err
 		}
+		v := &plan.Values{Rows: rows}
 		for _, c := range f.Cols {
 			v.Out = append(v.Out, clause.PlanColumn(c))
 		}

@@ -10,6 +10,21 @@ import (
 	"datapunk/sql/logical"
 )
 
+// prepareRows prepares the expressions of a VALUES list. One that has only constants, and may be long, is not copied.
+func (s *Search) prepareRows(rows [][]expr.Expr) (_ [][]expr.Expr, err error) {
+	isComputed := func(e expr.Expr) bool { return !expr.Is[*expr.Const](e) }
+	if !slices.ContainsFunc(rows, func(row []expr.Expr) bool { return slices.ContainsFunc(row, isComputed) }) {
+		return rows, nil
+	}
+	prepared := make([][]expr.Expr, len(rows))
+	for i, row := range rows {
+		if prepared[i], err = s.prepareExprs(row); err != nil {
+			return nil, err
+		}
+	}
+	return prepared, nil
+}
+
 func (s *Search) values(q *logical.Query) (plan.Node, error) {
 	if q.SetReturning { // the single row of an INSERT
 		targets := append([]logical.Target(nil), q.Targets...)
@@ -18,14 +33,11 @@ func (s *Search) values(q *logical.Query) (plan.Node, error) {
 		}
 		return s.project(&plan.Result{Base: plan.Base{Est: plan.Estimate{Rows: 1, Total: 0.01}}}, targets)
 	}
-	v := &plan.Values{Rows: slices.Grow([][]expr.Expr(nil), len(q.Rows))}
-	for _, r := range q.Rows {
-		row, err := s.prepareExprs(r)
-		if err != nil {
-			return nil, err
-		}
-		v.Rows = append(v.Rows, row)
+	rows, err := s.prepareRows(q.Rows)
+	if err != nil {
+		return nil, err
 	}
+	v := &plan.Values{Rows: rows}
 	for _, t := range q.Targets {
 		if !t.Junk {
 			v.Out = append(v.Out, plan.Column{ID: t.ID, Typing: clause.TypingOf(t.Expr), Name: t.Name})
