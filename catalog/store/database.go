@@ -39,10 +39,11 @@ func (s *Store) Clone(ctx context.Context, txn kv.Txn, from catalog.Snapshot, to
 	txn.OnCommit(func(kv.Timestamp) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		e := &entry{}
-		s.mu.databases[to] = e
-		s.install(to, e, st)
-		e.committed = e.version
+		s.noteCommit()
+		e := s.entryOf(to)
+		if e.committed = s.mu.version; e.state == nil && e.loading == nil { // else its first session has come already
+			s.install(to, e, st)
+		}
 	})
 	return nil
 }
@@ -75,7 +76,7 @@ func (s *Store) forget(database types.OID) {
 	delete(s.mu.databases, database)
 	delete(s.mu.loaded, database)
 	s.mu.dropped = append(s.mu.dropped, database)
-	s.advance()
+	s.noteCommit()
 }
 
 // Bootstrap writes the initial objects of a new node, by database. Database 0 has the shared objects.

@@ -20,8 +20,7 @@ func (s *Store) load(database types.OID) error {
 	s.mu.Lock()
 	e := s.mu.databases[database]
 	if e == nil && s.origin != nil {
-		e = &entry{}
-		s.mu.databases[database] = e
+		e = s.entryOf(database)
 	}
 	if e == nil {
 		s.mu.Unlock()

@@ -32,7 +32,11 @@ type entry struct {
 	summary *Summary // nil if unknown
 	saved   bool     // SummaryStorage has it
 
+	derived map[any]any // see Derive
+
 	users     int
+	kept      int // the calls of Expire for which Keep lasts
+	releases  uint64
 	lastUse   uint64
 	unusedAt  time.Time // when Expire first found it unused; zero before that
 	noClients time.Time // likewise, but loads do not reset it; see Idle
@@ -40,6 +44,8 @@ type entry struct {
 
 	transient map[types.OID]transientFields // of the relations, while the catalog is not loaded
 }
+
+func (e *entry) inUse() bool { return e.users > 0 || e.kept > 0 }
 
 // transientFields are those of a desc.Relation that are not stored. Only older snapshots need them.
 type transientFields struct {
@@ -108,7 +114,7 @@ func (s *Store) Use(database types.OID, client bool) (release func()) {
 	e.users++
 	return func() {
 		s.mu.Lock()
-		if e.users--; client {
+		if e.users, e.releases = e.users-1, e.releases+1; client {
 			s.touch(e)
 			e.noClients, e.hadClient = time.Time{}, true
 		}
@@ -119,18 +125,32 @@ func (s *Store) Use(database types.OID, client bool) (release func()) {
 	}
 }
 
+// Keep is Use for background work that needs a catalog in every round. It lasts for a few calls of Expire.
+func (s *Store) Keep(database types.OID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e := s.mu.databases[database]; e != nil {
+		e.kept = 3
+		s.touch(e)
+	}
+}
+
 // touch needs the mutex.
 func (s *Store) touch(e *entry) {
 	s.mu.uses++
 	e.lastUse, e.unusedAt = s.mu.uses, time.Time{}
 }
 
-// Idle reports whether a database's catalog is not in memory, and no client has left it lately.
-func (s *Store) Idle(database types.OID) bool {
+// Idle reports whether a database's catalog is not in memory, and no client has left it lately. It also returns how many uses
+// have ended.
+func (s *Store) Idle(database types.OID) (idle bool, uses uint64) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	e := s.mu.databases[database]
-	return e != nil && e.state == nil && !e.hadClient
+	if e == nil {
+		return false, 0
+	}
+	return e.state == nil && !e.hadClient, e.releases
 }
 
 // Loaded returns the databases whose catalogs are in memory, in order of OID.
@@ -171,7 +191,7 @@ func (s *Store) trim() {
 		var count, bytes int64
 		s.mu.RLock()
 		for oid, e := range s.mu.loaded {
-			if e.users > 0 {
+			if e.inUse() {
 				continue
 			}
 			if count, bytes = count+1, bytes+e.state.bytes; oldest == nil || e.lastUse < oldest.lastUse {
@@ -196,7 +216,7 @@ func (s *Store) Expire(now time.Time) {
 	horizon := s.db.Horizon()
 	s.mu.Lock()
 	for database, e := range s.mu.databases {
-		if e.users == 0 && e.state != nil && expired(&e.unusedAt) {
+		if e.kept = max(e.kept-1, 0); !e.inUse() && e.state != nil && expired(&e.unusedAt) {
 			idle = append(idle, database)
 		}
 		if e.hadClient = e.hadClient && !expired(&e.noClients); e.transient != nil {
@@ -216,7 +236,7 @@ func (s *Store) evict(database types.OID) bool {
 	horizon := s.db.Horizon()
 	s.mu.Lock()
 	e := s.mu.loaded[database]
-	if e == nil || e.users > 0 || e.summary == nil {
+	if e == nil || e.inUse() || e.summary == nil {
 		s.mu.Unlock()
 		return e == nil
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/kv"
 	"datapunk/kv/kvtest"
@@ -86,6 +87,11 @@ func (s tenants) wantLoaded(want ...types.OID) {
 	}
 }
 
+func (s tenants) idle(database types.OID) bool {
+	idle, _ := s.Idle(database)
+	return idle
+}
+
 func (s tenants) naming(role types.OID) (list []types.OID) {
 	for _, d := range s.Databases(func(_ *desc.Database, m *Summary) bool { return slices.Contains(m.Roles, role) }) {
 		list = append(list, d.OID)
@@ -111,12 +117,12 @@ func TestEviction(t *testing.T) {
 	now := time.Now()
 	s.Expire(now)
 	s.table(b) // no use
-	if s.Expire(now.Add(idleTimeout - 1)); s.Idle(a) || s.Idle(b) || !s.Idle(c) {
-		t.Errorf("idle: %t after a client, %t while loaded, %t otherwise", s.Idle(a), s.Idle(b), s.Idle(c))
+	if s.Expire(now.Add(idleTimeout - 1)); s.idle(a) || s.idle(b) || !s.idle(c) {
+		t.Errorf("idle: %t after a client, %t while loaded, %t otherwise", s.idle(a), s.idle(b), s.idle(c))
 	}
 	s.Expire(now.Add(idleTimeout))
-	if s.wantLoaded(); s.Bytes() != 0 || !s.Idle(a) {
-		t.Errorf("%d bytes are left; idle: %t", s.Bytes(), s.Idle(a))
+	if s.wantLoaded(); s.Bytes() != 0 || !s.idle(a) {
+		t.Errorf("%d bytes are left; idle: %t", s.Bytes(), s.idle(a))
 	}
 }
 
@@ -188,5 +194,24 @@ func TestCopiesShareColumns(t *testing.T) {
 	x, y := s.table(a), s.table(b)
 	if &x.Columns[0] != &y.Columns[0] || x.Storage != uint32(a) || y.Storage != uint32(b) {
 		t.Errorf("the storages are %d and %d; shared: %t", x.Storage, y.Storage, &x.Columns[0] == &y.Columns[0])
+	}
+}
+
+func TestDeriveOutlivesEviction(t *testing.T) {
+	s := newTenants(t, 1)
+	owner := func() any {
+		value, err := s.Derive(firstTenant, "owner", func(c catalog.Snapshot) any { return c.Relation(tenantTable).Owner })
+		s.must(err)
+		return value
+	}
+	version := s.Version()
+	owner()
+	s.evict(firstTenant)
+	owner()
+	if s.wantLoaded(); s.Version() != version {
+		t.Error("a load or an eviction looks like a commit")
+	}
+	if s.commit(firstTenant, func(r *desc.Relation) { r.Owner = 17 }); owner() != types.OID(17) {
+		t.Errorf("the owner is still %v", owner())
 	}
 }

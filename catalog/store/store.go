@@ -67,9 +67,10 @@ type Store struct {
 		loaded        map[types.OID]*entry // those that have a state
 		dropped       []types.OID          // the databases whose summaries may still be stored
 		uses          uint64               // a counter that orders the entries by their last use
-		version       uint64
-		sharedVersion uint64        // that last changed the shared objects
-		advanced      chan struct{} // closed by the next version
+		version       uint64               // advances with every commit, load and eviction
+		committed     uint64               // the version of the last commit
+		sharedVersion uint64               // that last changed the shared objects
+		advanced      chan struct{}        // closed by the next commit
 	}
 	version atomic.Uint64 // mu.version, for LatestCached; 0 until a fork has changed
 	drafts  atomic.Uint64 // counter for the versions of uncommitted snapshots
@@ -125,7 +126,7 @@ func Open(ctx context.Context, db kv.DB, system []desc.Object, domains ...*types
 func newStore(version uint64) *Store {
 	s := &Store{}
 	s.mu.databases, s.mu.loaded = map[types.OID]*entry{}, map[types.OID]*entry{}
-	s.mu.version, s.mu.sharedVersion, s.mu.advanced = version, version, make(chan struct{})
+	s.mu.version, s.mu.committed, s.mu.sharedVersion, s.mu.advanced = version, version, version, make(chan struct{})
 	s.capacity.Store(math.MaxInt64)
 	return s
 }
@@ -144,24 +145,37 @@ func (s *Store) Empty() bool {
 	return s.mu.shared.objects.empty()
 }
 
-// Version changes with every committed change of any database, and when a catalog is loaded or evicted.
+// Version changes with every committed change of any database.
 func (s *Store) Version() uint64 {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.mu.committed
+}
+
+// LoadedVersion also changes when a catalog is loaded or evicted.
+func (s *Store) LoadedVersion() uint64 {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.mu.version
 }
 
-// advance increments the version and wakes the callers of Await. The caller holds the mutex.
+// advance increments the version. The caller holds the mutex.
 func (s *Store) advance() {
-	close(s.mu.advanced)
-	s.mu.version, s.mu.advanced = s.mu.version+1, make(chan struct{})
+	s.mu.version++
 	s.version.Store(s.mu.version)
+}
+
+// noteCommit is advance for a commit. It wakes the callers of Await.
+func (s *Store) noteCommit() {
+	s.advance()
+	close(s.mu.advanced)
+	s.mu.committed, s.mu.advanced = s.mu.version, make(chan struct{})
 }
 
 // Await implements catalog.Store.
 func (s *Store) Await(ctx context.Context, version uint64) error {
 	s.mu.RLock()
-	now, advanced := s.mu.version, s.mu.advanced
+	now, advanced := s.mu.committed, s.mu.advanced
 	s.mu.RUnlock()
 	if now != version {
 		return nil
@@ -265,7 +279,7 @@ func (s *Store) IsLatest(of catalog.Snapshot) bool {
 func (s *Store) publish(changes []change) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.advance()
+	s.noteCommit()
 	for _, c := range changes {
 		if !Shared(c.id.Class) {
 			s.publishOwn(c)
@@ -273,6 +287,9 @@ func (s *Store) publish(changes []change) {
 		}
 		if s.mu.sharedVersion != s.mu.version { // only now, since a new state discards the memos of all databases
 			s.mu.shared, s.mu.sharedVersion = s.mu.shared.clone(), s.mu.version
+		}
+		if c.id.Class == desc.ClassDatabase && c.object != nil {
+			s.entryOf(c.id.OID)
 		}
 		if s.mu.shared.apply(c); s.OnSharedChange != nil {
 			s.OnSharedChange()
@@ -285,17 +302,21 @@ func (s *Store) publish(changes []change) {
 	}
 }
 
+// entryOf returns the entry of a database, and adds it if it is missing. The caller holds the mutex.
+func (s *Store) entryOf(database types.OID) *entry {
+	if s.mu.databases[database] == nil {
+		s.mu.databases[database] = &entry{}
+	}
+	return s.mu.databases[database]
+}
+
 // publishOwn applies a change to an object of a database. The caller holds the mutex.
 func (s *Store) publishOwn(c change) {
-	e := s.mu.databases[c.database]
-	if e == nil {
-		e = &entry{}
-		s.mu.databases[c.database] = e
-	}
+	e := s.entryOf(c.database)
 	if e.state != nil && e.committed != s.mu.version {
 		e.state = e.state.clone()
 	}
-	e.version, e.committed, e.summary, e.saved = s.mu.version, s.mu.version, nil, false
+	e.version, e.committed, e.summary, e.saved, e.derived = s.mu.version, s.mu.version, nil, false, nil
 	switch {
 	case e.state != nil:
 		e.state.apply(c)

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"slices"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/maputil"
 	"datapunk/types"
 )
 
@@ -19,7 +21,7 @@ type Summary struct {
 	Tablespaces []types.OID `json:"tablespaces,omitempty"`
 	// Storages has the first and last ID of each run of its relations' storages, sorted.
 	Storages      [][2]uint32 `json:"storages,omitempty"`
-	Subscriptions bool        `json:"subscriptions,omitempty"`
+	Subscriptions bool        `json:"subscriptions,omitempty"` // that are enabled
 	TempSchemas   bool        `json:"tempschemas,omitempty"`
 	// Features has the results of Store.Features for its objects.
 	Features [][2]string `json:"features,omitempty"`
@@ -48,7 +50,7 @@ func (s *Store) summaryOf(st *state) *Summary {
 		case *desc.Extension:
 			m.Extensions = append(m.Extensions, &desc.Extension{OID: o.OID, Name: o.Name, Migrations: o.Migrations, NoDefaultGrants: o.NoDefaultGrants})
 		case *desc.Subscription:
-			m.Subscriptions = true
+			m.Subscriptions = m.Subscriptions || o.Enabled
 		case *desc.Schema:
 			m.TempSchemas = m.TempSchemas || o.Temp
 		}
@@ -134,4 +136,31 @@ func (s *Store) DatabasesOf(ids []uint32) map[uint32]types.OID {
 		return false
 	})
 	return owners
+}
+
+// Derive returns a value that is computed from a database's own objects. Unlike a memo it outlives the catalog's eviction, until
+// the next commit there. So it must be small, and must not refer to the snapshot.
+func (s *Store) Derive(database types.OID, key any, compute func(catalog.Snapshot) any) (any, error) {
+	var committed uint64
+	s.mu.RLock()
+	e := s.mu.databases[database]
+	if e != nil {
+		if value, found := e.derived[key]; found {
+			s.mu.RUnlock()
+			return value, nil
+		}
+		committed = e.committed
+	}
+	s.mu.RUnlock()
+	latest, err := s.Latest(database)
+	if err != nil {
+		return nil, err
+	}
+	value := compute(latest)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if e != nil && e.committed == committed {
+		maputil.Put(&e.derived, key, value)
+	}
+	return value, nil
 }

@@ -43,9 +43,9 @@ type Options struct {
 	Sources func() ([]Source, error)
 	// Load returns the jobs of a source.
 	Load func(context.Context, Source) ([]ext.Job, error)
-	// Idle, if not nil, reports whether nobody has used a source's database lately. Its jobs are then not loaded again, so that it is
-	// woken only when one is due.
-	Idle func(Source) bool
+	// Idle, if not nil, reports whether nobody has used a source's database lately, and how many sessions it has had. The jobs of an
+	// idle one are seldom loaded again, so that it is woken only when one is due.
+	Idle func(Source) (idle bool, sessions uint64)
 	// Refusal, if not nil, returns why a job's owner may not run it now, or "". It is called every second for each job.
 	Refusal func(ext.JobKey, *ext.Job) string
 	Logf    func(format string, args ...any)
@@ -56,6 +56,8 @@ const (
 	maxRunning = 32
 	// reloadEvery catches the changes that no extension reports, such as those of a prepared transaction.
 	reloadEvery = time.Minute
+	// idleReloadEvery catches the work that arises by time alone, such as an upload that expires.
+	idleReloadEvery = 6 * time.Hour
 	// loadTimeout keeps a locked table in one database from holding up the others.
 	loadTimeout = 5 * time.Second
 )
@@ -66,9 +68,9 @@ type Runner struct {
 	store   store
 	reload  chan struct{}
 	wait    sync.WaitGroup
-	loaded  map[Source]bool // by the last reconcile; only the supervisor uses it
-	refresh atomic.Bool     // the next reconcile must load the idle sources too
-	vacated sync.Map        // database OID → time.Time; see Vacate
+	loaded  map[Source]lastLoad // by the last reconcile; only the supervisor uses it
+	refresh atomic.Bool         // the next reconcile must load the idle sources too
+	vacated sync.Map            // database OID → time.Time; see Vacate
 
 	mu struct {
 		sync.Mutex
@@ -188,11 +190,11 @@ func (r *Runner) reconcile(ctx context.Context, sources []Source, initial *[]Sou
 		return err
 	}
 	defined, unknown := map[ext.JobKey]bool{}, map[ext.JobKey]bool{}
-	loaded, idle := map[Source]bool{}, map[ext.JobKey]bool{}
+	loaded, idle := map[Source]lastLoad{}, map[ext.JobKey]bool{}
 	for _, source := range sources {
 		key := ext.JobKey{Database: uint32(source.Database.OID), Extension: uint32(source.Extension.OID)}
-		if r.loaded[source] && r.Idle != nil && r.Idle(source) {
-			loaded[source], idle[key] = true, true
+		if r.unchanged(source) {
+			loaded[source], idle[key] = r.loaded[source], true
 			continue
 		}
 		limited, cancel := context.WithTimeout(ctx, loadTimeout)
@@ -207,7 +209,10 @@ func (r *Runner) reconcile(ctx context.Context, sources []Source, initial *[]Sou
 			r.define(ctx, key, job, cmp.Or(stored[key], &state{Extension: source.Extension.Name}), slices.Contains(*initial, source))
 		}
 		*initial = slices.DeleteFunc(*initial, func(s Source) bool { return s == source })
-		loaded[source] = true
+		if r.Idle != nil {
+			_, sessions := r.Idle(source)
+			loaded[source] = lastLoad{r.Clock.Now(), sessions}
+		}
 	}
 	r.loaded = loaded
 	r.mu.Lock()
@@ -227,6 +232,22 @@ func (r *Runner) reconcile(ctx context.Context, sources []Source, initial *[]Sou
 	}
 	maps.DeleteFunc(stored, func(key ext.JobKey, _ *state) bool { return !gone(key) })
 	return cmp.Or(r.store.remove(ctx, stored), failure)
+}
+
+// lastLoad is when the jobs of a source were loaded, and how many sessions its database had had afterwards.
+type lastLoad struct {
+	at       time.Time
+	sessions uint64
+}
+
+// unchanged reports whether a source's database has been idle since its jobs were loaded.
+func (r *Runner) unchanged(source Source) bool {
+	last, found := r.loaded[source]
+	if !found {
+		return false
+	}
+	idle, sessions := r.Idle(source)
+	return idle && sessions == last.sessions && r.Clock.Now().Sub(last.at) < idleReloadEvery
 }
 
 // define gives a job's worker its definition, and starts the worker if there is none.

@@ -216,7 +216,7 @@ func TestIdleSource(t *testing.T) {
 	testsize.Slow(t)
 	simulate(t, "idle", func(r *rig) {
 		var loads atomic.Int64
-		r.Runner = New(Options{DB: r.db, Clock: clock.Wall{}, Logf: r.T.Logf, Idle: func(Source) bool { return true },
+		r.Runner = New(Options{DB: r.db, Clock: clock.Wall{}, Logf: r.T.Logf, Idle: func(Source) (bool, uint64) { return true, 0 },
 			Sources: func() ([]Source, error) { return []Source{{}}, nil },
 			Load: func(context.Context, Source) ([]ext.Job, error) {
 				loads.Add(1)

@@ -105,7 +105,7 @@ func (s *Daemon) Autovacuum(ctx context.Context) {
 			s.Logf("dropping column segments: %v", err)
 		}
 		s.Node.Catalog.Expire(s.Node.Clock.Now())
-		if version := s.Node.Catalog.Version(); version != swept {
+		if version := s.Node.Catalog.LoadedVersion(); version != swept {
 			swept = version
 			s.forgetDropped()
 		}

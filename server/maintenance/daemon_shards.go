@@ -48,6 +48,7 @@ func (s *Daemon) ExchangeRowCounts(ctx context.Context) {
 func (s *Daemon) placedRowCounts() map[uint32]int64 {
 	m, rows := s.Routed.Placement(), map[uint32]int64{}
 	for _, c := range m.Colocations() {
+		s.Node.Catalog.Keep(types.OID(c.Database))
 		snapshot, err := s.Node.Catalog.Latest(types.OID(c.Database))
 		if err != nil {
 			continue // dropped

@@ -417,13 +417,13 @@ func (e *Node) dropUnwanted(ctx context.Context, group kv.GroupID, db kv.DB, tab
 	if len(remembered) == 0 {
 		return nil
 	}
-	version := e.Catalog.Version()
+	version := e.Catalog.LoadedVersion()
 	if err := e.Catalog.LoadUnsummarized(); err != nil {
 		return err
 	}
 	owners := e.Stats.StorageOwners()
 	unloaded := e.Catalog.DatabasesOf(sliceutil.Map(slices.Collect(maps.Keys(remembered)), func(id kv.StorageID) uint32 { return uint32(id) }))
-	settled := version == e.Catalog.Version() // else a catalog that was loaded meanwhile may be in neither
+	settled := version == e.Catalog.LoadedVersion() // else a catalog that was loaded meanwhile may be in neither
 	for rows, since := range remembered {
 		if _, there := owners[rows]; !there && (!settled || unloaded[uint32(rows)] != 0) {
 			continue
@@ -435,6 +435,8 @@ func (e *Node) dropUnwanted(ctx context.Context, group kv.GroupID, db kv.DB, tab
 				database, _ := snapshot.Get(desc.ClassDatabase, owner.Database).(*desc.Database)
 				scope = catalog.SnapshotScope(database)
 				wanted = r != nil && columnarMode(snapshot, r) != "off" && slices.Contains(distribution.GroupsOf(e.DB, r), group)
+			} else if !pgerr.Is(err, pgerr.UndefinedDatabase) {
+				return err
 			}
 		}
 		t := tables.Newest(rows)

@@ -69,6 +69,7 @@ func (m Runner) vacuumShardSegments(ctx context.Context, snapshot catalog.Snapsh
 func (e *Node) TendShardSegments(ctx context.Context, group kv.GroupID, store *txn.DB) (first error) {
 	m := distribution.MapOf(e.DB)
 	for _, c := range m.Colocations() {
+		e.Catalog.Keep(types.OID(c.Database))
 		snapshot, err := e.Catalog.Latest(types.OID(c.Database))
 		if err != nil || !slices.Contains(c.Groups(), group) || slices.Contains(c.Stale, group) {
 			continue

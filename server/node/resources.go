@@ -154,7 +154,7 @@ func (s *service) openGovernor() {
 		return
 	}
 	e := s.engine
-	e.Governor = governor.New(governor.Options{Clock: s.clock, DB: s.routed, Memory: e.Memory, Catalog: e.Catalog.Latest,
+	e.Governor = governor.New(governor.Options{Clock: s.clock, DB: s.routed, Memory: e.Memory, Catalog: e.Catalog.Latest, Catalogs: e.Catalog,
 		Setting: s.configuration.Setting, Cores: e.Cores.Load, ProcessCPU: processCPU,
 		Normalize: func(name, value string) (string, error) { return setting.Find(name).Normalize(value) }})
 	e.Catalog.OnSharedChange = e.Governor.Invalidate

@@ -34,7 +34,10 @@ func testUnusedDatabases(t *testing.T) {
 		}
 	}
 	const segments = "SELECT count(*) > 0 FROM datapunk.segments WHERE segment IS NOT NULL"
+	// Neither a quota nor a disabled subscription keeps a catalog loaded.
+	n.Run("ALTER DATABASE tenant3 SET datapunk.max_storage = '1GB'")
 	visit(func(c *nodetest.Conn) {
+		c.Run("CREATE SUBSCRIPTION feed CONNECTION 'dbname=none' PUBLICATION p WITH (connect = false, slot_name = NONE)")
 		c.Run("CREATE TABLE sale (id int PRIMARY KEY) WITH (datapunk.columnar = on); ALTER TABLE sale OWNER TO keeper")
 		c.Run("INSERT INTO sale SELECT generate_series(1, 1000)")
 	})
@@ -44,6 +47,7 @@ func testUnusedDatabases(t *testing.T) {
 		c.Want(segments, "t")
 	})
 
+	n.Run("ALTER DATABASE tenant3 RESET datapunk.max_storage")
 	if n.Restart(); n.LoadedCatalogs() > 1 {
 		t.Errorf("the start has loaded %d catalogs", n.LoadedCatalogs())
 	}
@@ -56,6 +60,7 @@ func testUnusedDatabases(t *testing.T) {
 	visit(func(c *nodetest.Conn) {
 		c.Want(segments, "t")
 		c.Want("SELECT count(*) FROM sale", "1000")
+		c.Run("DROP SUBSCRIPTION feed")
 	})
 	awaitEviction()
 	n.Run("DROP DATABASE tenant3")

@@ -237,6 +237,11 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 	if logsIn && db.Root != 0 && login.BeingDeleted(e.Context, e.DB, db) {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectInUse, Message: "database \"" + database + "\" is being dropped"}
 	}
+	if db.Root != 0 { // whose masks apply, and must not be missed because its catalog cannot be read
+		if _, err := e.Catalog.Latest(db.Root); err != nil {
+			return nil, err
+		}
+	}
 	s := &Session{engine: e, tally: e.stats.Tally.Session(db.OID), kind: kind, login: role,
 		statements: map[string]*Prepared{}, portals: map[string]*Portal{},
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
@@ -303,7 +308,8 @@ func (e *Engine) openWith(newStore func(database types.OID) kv.Session, started 
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.TooManyConnections, Message: full}
 	}
 	e.mu.sessions[s.env.PID] = s
-	s.releaseCatalog = e.Catalog.Use(db.OID, kind == login.ClientBackend)
+	own, root := e.Catalog.Use(db.OID, kind == login.ClientBackend), e.Catalog.Use(db.Root, kind == login.ClientBackend)
+	s.releaseCatalog = func() { root(); own() }
 	e.mu.counts[kind]++
 	e.sessionCount.Store(int64(len(e.mu.sessions)))
 	s.tally.Began()

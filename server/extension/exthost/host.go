@@ -192,7 +192,7 @@ func (h *Host) jobSources() (list []jobs.Source, _ error) {
 	return list, nil
 }
 
-func (h *Host) idleSource(source jobs.Source) bool {
+func (h *Host) idleSource(source jobs.Source) (idle bool, sessions uint64) {
 	return h.options.Catalog.Idle(source.Database.OID)
 }
 

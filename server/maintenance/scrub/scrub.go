@@ -102,7 +102,7 @@ func (s *Scrubber) round(ctx context.Context, end time.Time, onlyUrgent bool) (a
 				return false
 			}
 			begun := s.now()
-			s.Node.Catalog.Use(c.database.OID, true)() // so that the catalog stays until the work is done
+			s.Node.Catalog.Keep(c.database.OID)
 			if result = s.step(ctx, c); result == replaced {
 				return true
 			}

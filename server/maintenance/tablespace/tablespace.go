@@ -224,8 +224,15 @@ func (t *Mover) relations(yield func(*desc.Relation, tier.Target) bool) {
 		if err != nil {
 			continue // dropped meanwhile
 		}
+		kept := false
 		for o := range snapshot.All(desc.ClassRelation) {
-			if r := o.(*desc.Relation); engine.Movable(snapshot, r) && !yield(r, targets[cmp.Or(r.Space, d.Space)]) {
+			r := o.(*desc.Relation)
+			target := targets[cmp.Or(r.Space, d.Space)]
+			if target.Location != "" && !kept {
+				kept = true
+				t.Catalog.Keep(d.OID)
+			}
+			if engine.Movable(snapshot, r) && !yield(r, target) {
 				return
 			}
 		}

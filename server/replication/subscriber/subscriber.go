@@ -141,7 +141,11 @@ func (all *Workers) Run(ctx context.Context) {
 // survey finds the enabled subscriptions and their databases, and forgets the workers of those that are gone.
 func (all *Workers) survey() map[*desc.Subscription]types.OID {
 	enabled, there := map[*desc.Subscription]types.OID{}, map[types.OID]bool{}
-	for _, d := range all.Catalog.Databases(func(_ *desc.Database, m *store.Summary) bool { return m.Subscriptions }) {
+	skipped := map[types.OID]bool{} // databases that are not loaded, and may have disabled ones
+	for _, d := range all.Catalog.Databases(func(d *desc.Database, m *store.Summary) bool {
+		skipped[d.OID] = !m.Subscriptions
+		return m.Subscriptions
+	}) {
 		c, err := all.Catalog.Latest(d.OID)
 		if err != nil {
 			continue // dropped meanwhile
@@ -155,7 +159,7 @@ func (all *Workers) survey() map[*desc.Subscription]types.OID {
 	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
-	maps.DeleteFunc(all.workers, func(oid types.OID, w *worker) bool { return !there[oid] && w.stop == nil })
+	maps.DeleteFunc(all.workers, func(oid types.OID, w *worker) bool { return !there[oid] && !skipped[w.database] && w.stop == nil })
 	return enabled
 }
 

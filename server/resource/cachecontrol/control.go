@@ -88,7 +88,7 @@ func (c *Controller) Apply() {
 	}
 	c.resize(settings)
 	c.chargeCatalogs()
-	if version := c.Catalog.Version(); c.pinned == nil || version != c.version {
+	if version := c.Catalog.LoadedVersion(); c.pinned == nil || version != c.version {
 		c.version, c.pinned = version, c.pinnedStorages()
 	}
 	settings.Rows.Capacity = max(c.Defaults.Rows+c.growth.Rows, minRows)

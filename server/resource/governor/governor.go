@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"datapunk/catalog"
+	"datapunk/catalog/store"
 	"datapunk/internal/background"
 	"datapunk/internal/budget"
 	"datapunk/internal/clock"
@@ -33,7 +34,9 @@ type Options struct {
 	DB      kv.DB
 	Memory  *budget.Account
 	Catalog func(database types.OID) (catalog.Snapshot, error) // the latest one; 0 for the shared objects
-	Setting func(name string) string
+	// Catalogs is needed only for limits on storage.
+	Catalogs *store.Store
+	Setting  func(name string) string
 	// Normalize validates the value of a setting, and converts it to the setting's unit.
 	Normalize  func(name, value string) (string, error)
 	Cores      func() int64

@@ -3,9 +3,13 @@ package governor
 import (
 	"context"
 	"encoding/binary"
+	"iter"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/executor/largeobject"
@@ -110,6 +114,11 @@ func (g *Governor) measure(flush bool) error {
 			return err
 		}
 	}
+	for _, d := range g.Catalogs.Loaded() { // only these get writes
+		if snapshot, err := g.Catalog(d.OID); err == nil {
+			maps.Insert(c.relations, storagesOf(snapshot))
+		}
+	}
 	sizes := map[*pool]int64{}
 	for database := range p.databases {
 		g.measureDatabase(c, database, sizes)
@@ -128,8 +137,51 @@ func (g *Governor) measure(flush bool) error {
 	return nil
 }
 
+// storagesOf iterates over the storages of a catalog's tables and indexes.
+func storagesOf(snapshot catalog.Snapshot) iter.Seq2[kv.StorageID, storedRelation] {
+	return func(yield func(kv.StorageID, storedRelation) bool) {
+		for o := range snapshot.All(desc.ClassRelation) {
+			table := o.(*desc.Relation)
+			if table.Storage == 0 || table.Index != nil {
+				continue
+			}
+			parts := append([]types.OID{table.OID}, table.Indexes...)
+			if table.Dataflow != nil { // it counts as a part of its view
+				table = snapshot.Relation(table.Dataflow.View)
+			}
+			for _, oid := range parts {
+				if r := snapshot.Relation(oid); r != nil && r.Storage != 0 && (oid == table.OID || r.Storage != table.Storage) &&
+					!yield(kv.StorageID(r.Storage), storedRelation{table.Owner, r.Index != nil}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// ownedRun is a run of consecutive storages with one owner.
+type ownedRun struct {
+	first, last kv.StorageID
+	owner       types.OID
+}
+
+type ownedRunsKey struct{}
+
+func ownedRuns(snapshot catalog.Snapshot) any {
+	var runs []ownedRun
+	all := maps.Collect(storagesOf(snapshot))
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		if n := len(runs) - 1; n >= 0 && runs[n].last+1 == id && runs[n].owner == all[id].owner {
+			runs[n].last = id
+		} else {
+			runs = append(runs, ownedRun{id, id, all[id].owner})
+		}
+	}
+	return runs
+}
+
 func (g *Governor) measureDatabase(c *census, database types.OID, sizes map[*pool]int64) {
-	snapshot, err := g.Catalog(database)
+	runs, err := g.Catalogs.Derive(database, ownedRunsKey{}, ownedRuns)
 	if err != nil {
 		return // dropped meanwhile
 	}
@@ -141,23 +193,9 @@ func (g *Governor) measureDatabase(c *census, database types.OID, sizes map[*poo
 			}
 		}
 	}
-	for o := range snapshot.All(desc.ClassRelation) {
-		table := o.(*desc.Relation)
-		if table.Storage == 0 || table.Index != nil {
-			continue
-		}
-		parts := append([]types.OID{table.OID}, table.Indexes...)
-		if table.Dataflow != nil { // it counts as a part of its view
-			table = snapshot.Relation(table.Dataflow.View)
-		}
-		for _, oid := range parts {
-			if r := snapshot.Relation(oid); r != nil && r.Storage != 0 && (oid == table.OID || r.Storage != table.Storage) {
-				id := kv.StorageID(r.Storage)
-				c.relations[id] = storedRelation{table.Owner, r.Index != nil}
-				add(table.Owner, id.Span())
-				add(table.Owner, id.Overflow().Span())
-			}
-		}
+	for _, r := range runs.([]ownedRun) {
+		add(r.owner, kv.Span{Start: r.first.Span().Start, End: r.last.Span().End})
+		add(r.owner, kv.Span{Start: r.first.Overflow().Span().Start, End: r.last.Overflow().Span().End})
 	}
 	largeObjects := func(database types.OID) []byte {
 		return binary.BigEndian.AppendUint32(kv.StoragePrefix(nil, largeobject.Storage), uint32(database))

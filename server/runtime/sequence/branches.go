@@ -1,13 +1,16 @@
 package sequence
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/stmtenv"
 	"datapunk/types"
@@ -63,22 +66,67 @@ func (q *Cache) share(rel *desc.Relation) (*shared, error) {
 		q.shared = map[types.OID]*shared{}
 	}
 	if known := q.shared[rel.OID]; known == nil || known.rel != rel {
-		q.shared[rel.OID] = q.findCopies(c, rel)
+		found, err := q.findCopies(c, rel)
+		if err != nil {
+			return nil, err
+		}
+		q.shared[rel.OID] = found
 	}
 	return q.shared[rel.OID], nil
 }
 
-func (q *Cache) findCopies(c catalog.Snapshot, rel *desc.Relation) *shared {
+// sequenceCopy is what other branches need to know of a sequence. It stays in memory without its catalog.
+type sequenceCopy struct {
+	oid          types.OID
+	storage      uint32
+	schema, name string
+	def          *desc.SequenceDef
+}
+
+type copiesKey struct{}
+
+// copiesIn lists the permanent sequences of a catalog, in order of OID.
+func copiesIn(c catalog.Snapshot) any {
+	var list []sequenceCopy
+	for o := range c.All(desc.ClassRelation) {
+		if r := o.(*desc.Relation); r.Sequence != nil && r.Persistence != desc.Temp {
+			list = append(list, sequenceCopy{r.OID, r.Storage, c.Schema(r.Schema).Name, r.Name, r.Sequence})
+		}
+	}
+	return list
+}
+
+// copyIn returns the committed copy of a sequence in a branch, or nil. One of another branch has only the fields of a sequenceCopy.
+func (q *Cache) copyIn(database types.OID, c catalog.Snapshot, rel *desc.Relation) (*desc.Relation, error) {
+	if database == c.Database() {
+		committed, err := q.env.Catalogs.Latest(database)
+		if err != nil {
+			return nil, err
+		}
+		return committed.Relation(rel.OID), nil
+	}
+	derived, err := q.env.Catalogs.Derive(database, copiesKey{}, copiesIn)
+	if err != nil {
+		return nil, err
+	}
+	list, schema := derived.([]sequenceCopy), c.Schema(rel.Schema).Name
+	at, found := slices.BinarySearchFunc(list, rel.OID, func(s sequenceCopy, oid types.OID) int { return cmp.Compare(s.oid, oid) })
+	if !found { // what a merge creates has a new OID
+		if at = slices.IndexFunc(list, func(s sequenceCopy) bool { return s.name == rel.Name && s.schema == schema }); at < 0 {
+			return nil, nil
+		}
+	}
+	s := list[at]
+	return &desc.Relation{OID: s.oid, Name: s.name, Kind: desc.SequenceKind, Storage: s.storage, Sequence: s.def}, nil
+}
+
+func (q *Cache) findCopies(c catalog.Snapshot, rel *desc.Relation) (*shared, error) {
 	databases, lowest := q.family.databases, rel.OID
 	s := &shared{env: q.env, rel: rel, committed: rel, oldest: databases[1], newest: databases[len(databases)-1]}
 	for _, database := range databases {
-		other, err := q.env.Catalogs.Latest(database)
-		if err != nil { // it is being created or dropped
-			continue
-		}
-		found := other.Relation(rel.OID)
-		if schema := other.Find(c.Schema(rel.Schema).Lookup()); found == nil && schema != nil && database != c.Database() {
-			found = other.RelationNamed(schema.ID().OID, rel.Name) // what a merge creates has a new OID
+		found, err := q.copyIn(database, c, rel)
+		if err != nil && !pgerr.Is(err, pgerr.UndefinedDatabase) { // else it is being created or dropped
+			return nil, err
 		}
 		switch {
 		case found == nil || found.Sequence == nil || found.Sequence.Cycle || found.Sequence.Increment > 0 != (rel.Sequence.Increment > 0):
@@ -90,7 +138,7 @@ func (q *Cache) findCopies(c catalog.Snapshot, rel *desc.Relation) *shared {
 	}
 	s.key = binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, store.CellStorage), "drawn"...), uint32(databases[0]))
 	s.key = binary.BigEndian.AppendUint32(s.key, uint32(lowest))
-	return s
+	return s, nil
 }
 
 // ordinal maps the values of a sequence to numbers that ascend as it advances, and back.

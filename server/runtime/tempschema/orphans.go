@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
 	"datapunk/executor/ddl"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -65,7 +66,7 @@ func (e *Orphans) Has(pid int32) bool {
 func (e *Orphans) Drop(ctx context.Context) error {
 	var left []orphan
 	for i, o := range e.orphans {
-		if _, err := e.store.Latest(o.database); err != nil {
+		if _, err := e.store.Latest(o.database); pgerr.Is(err, pgerr.UndefinedDatabase) {
 			continue // gone with its database
 		}
 		patient, cancel := context.WithTimeout(function.Pinned(ctx), orphanTimeout)
