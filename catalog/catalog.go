@@ -47,6 +47,9 @@ type Snapshot interface {
 	// Dependents returns the objects that depend on the given one. If its Sub is 0, that includes dependents of any of its
 	// columns.
 	Dependents(desc.ID) []desc.ID
+	// Mentioning returns the local and shared objects whose desc.MentionedRoles include a role, in order of OID. If
+	// classes are given, it returns only their objects.
+	Mentioning(role types.OID, classes ...types.OID) []desc.Object
 
 	// Relation, Schema and Role are typed shorthands for Get.
 	Relation(types.OID) *desc.Relation
@@ -63,12 +66,17 @@ type Snapshot interface {
 	// Type finds any type: built in, a table's row type, or user-defined.
 	Type(types.OID) *types.Type
 	TypeNamed(schema types.OID, name string) *types.Type
-	// TypesToken returns an opaque, comparable token. Two snapshots with equal tokens have the same types.
-	TypesToken() any
 
 	// Memo caches a value that is expensive to derive from a snapshot. It calls make once for each key and state of the
 	// catalog, and returns that result from then on.
 	Memo(key any, make func() any) any
+	// MemoLocal is Memo for a value that depends on no role, database or other shared object, and so outlives their changes.
+	MemoLocal(key any, compute func() any) any
+	// MemoIncremental caches a value that is derived from the objects of some classes, which must be all shared or all local.
+	// It outlives the changes of other objects. When those objects have changed, update gets the value of an earlier catalog,
+	// which it must not modify, and the differences from that in order of OID; a replaced object is both removed and added. At
+	// first the value is nil and all objects are added. All later catalogs inherit the key, so there must be few.
+	MemoIncremental(key any, classes []types.OID, update func(previous any, removed, added []desc.Object) any) any
 	// MemoDefinitions is Memo for a value that depends neither on temporary tables nor on statistics, and so outlives
 	// their changes.
 	MemoDefinitions(key any, compute func() any) any

@@ -22,7 +22,7 @@ type dataflowsKey struct{}
 
 // DataflowStates returns the state relations of all incremental views. The list must not be changed.
 func DataflowStates(s Snapshot) []*desc.Relation {
-	return s.Memo(dataflowsKey{}, func() any {
+	return s.MemoLocal(dataflowsKey{}, func() any {
 		var list []*desc.Relation
 		for _, id := range s.Dependents(desc.ID{Class: desc.ClassSchema, OID: types.PgToast}) {
 			if r := s.Relation(id.OID); id.Class == desc.ClassRelation && r != nil && r.Dataflow != nil && !r.Dataflow.Log {

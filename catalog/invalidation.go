@@ -24,7 +24,7 @@ type invalidationLogsKey struct{}
 
 // InvalidationLogs returns the logs of all windowed aggregates. The list must not be changed.
 func InvalidationLogs(s Snapshot) []*desc.Relation {
-	return s.Memo(invalidationLogsKey{}, func() any {
+	return s.MemoLocal(invalidationLogsKey{}, func() any {
 		var list []*desc.Relation
 		for _, id := range s.Dependents(desc.ID{Class: desc.ClassSchema, OID: types.PgToast}) {
 			if r := s.Relation(id.OID); id.Class == desc.ClassRelation && r != nil && r.Dataflow != nil && r.Dataflow.Log {

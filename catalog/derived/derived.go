@@ -110,7 +110,7 @@ func IsCopy(r *desc.Relation) bool { return r.Kind == desc.MatView || isErrorTab
 
 // AllCopies lists the permanent and unlogged relations that do.
 func AllCopies(s catalog.Snapshot) []*desc.Relation {
-	return s.Memo(storedKey{}, func() any {
+	return s.MemoLocal(storedKey{}, func() any {
 		var list []*desc.Relation
 		for o := range s.All(desc.ClassRelation) {
 			if r := o.(*desc.Relation); r.OID >= desc.FirstUser && r.Persistence != desc.Temp && IsCopy(r) {

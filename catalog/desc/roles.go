@@ -9,13 +9,19 @@ import (
 
 // RolesOf iterates over the roles that an object references: its owner, its grantees and, for a role, the roles that it is a
 // member of. As in pg_shdepend, a role appears once for the object, once for each column and once for each policy.
-func RolesOf(o Object) iter.Seq[types.OID] {
-	var roles []types.OID
+func RolesOf(o Object) iter.Seq[types.OID] { return slices.Values(rolesOf(o, false)) }
+
+// MentionedRoles lists the roles of RolesOf, and also grantors and the owner of an index. o may be nil.
+func MentionedRoles(o Object) []types.OID { return rolesOf(o, true) }
+
+func rolesOf(o Object, all bool) (roles []types.OID) {
 	add := func(owner types.OID, grants []Grant) {
 		first := len(roles)
 		roles = append(roles, owner)
 		for _, g := range grants {
-			if g.Grantee != g.Grantor { // equal only in the owner's entry
+			if all {
+				roles = append(roles, g.Grantee, g.Grantor)
+			} else if g.Grantee != g.Grantor { // equal only in the owner's entry
 				roles = append(roles, g.Grantee)
 			}
 		}
@@ -24,7 +30,7 @@ func RolesOf(o Object) iter.Seq[types.OID] {
 	}
 	switch o := o.(type) {
 	case *Relation:
-		if o.Kind == Index {
+		if o.Kind == Index && !all {
 			break
 		}
 		add(o.Owner, o.Grants)
@@ -72,5 +78,5 @@ func RolesOf(o Object) iter.Seq[types.OID] {
 	case PlainObject:
 		add(o.Common().Owner, o.Common().Grants)
 	}
-	return slices.Values(slices.DeleteFunc(roles, func(role types.OID) bool { return role == 0 }))
+	return slices.DeleteFunc(roles, func(role types.OID) bool { return role == 0 })
 }

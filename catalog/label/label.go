@@ -4,8 +4,12 @@
 package label
 
 import (
+	"maps"
+	"slices"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -46,13 +50,34 @@ type memoKey string
 // and must not be changed.
 func All(s catalog.Snapshot, provider string) map[desc.ID]string {
 	return s.Memo(memoKey(provider), func() any {
-		labels := map[desc.ID]string{}
-		for _, class := range []types.OID{desc.ClassComment, desc.ClassSharedComment} {
-			for o := range s.All(class) {
-				c := o.(*desc.Comment)
-				if text, found := c.Labels[provider]; found {
-					labels[c.On] = text
-				}
+		local, shared := inClass(s, provider, desc.ClassComment), inClass(s, provider, desc.ClassSharedComment)
+		if len(shared) == 0 {
+			return local
+		}
+		labels := maps.Clone(shared)
+		maps.Copy(labels, local)
+		return labels
+	}).(map[desc.ID]string)
+}
+
+// inClass returns a provider's labels in the local or the shared comments.
+func inClass(s catalog.Snapshot, provider string, class types.OID) map[desc.ID]string {
+	return s.MemoIncremental(memoKey(provider), []types.OID{class}, func(previous any, removed, added []desc.Object) any {
+		labelled := func(o desc.Object) bool {
+			_, found := o.(*desc.Comment).Labels[provider]
+			return found
+		}
+		labels, _ := previous.(map[desc.ID]string)
+		if !slices.ContainsFunc(removed, labelled) && !slices.ContainsFunc(added, labelled) {
+			return labels
+		}
+		labels = maps.Clone(labels)
+		for _, o := range removed {
+			delete(labels, o.(*desc.Comment).On)
+		}
+		for _, o := range added {
+			if c := o.(*desc.Comment); labelled(c) {
+				maputil.Put(&labels, c.On, c.Labels[provider])
 			}
 		}
 		return labels

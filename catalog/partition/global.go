@@ -47,7 +47,7 @@ type leafIndexesKey key
 // LeafIndexes returns the indexes that hold the entries of a partitioned index. The list must not be changed.
 func LeafIndexes(c catalog.Snapshot, index *desc.Relation) []*desc.Relation {
 	leaves := Under(c, c.Relation(index.Index.Table)).Leaves
-	return c.Memo(leafIndexesKey{index.OID}, func() any {
+	return c.MemoLocal(leafIndexesKey{index.OID}, func() any {
 		var list []*desc.Relation
 		for _, leaf := range leaves {
 			for _, oid := range leaf.Indexes {

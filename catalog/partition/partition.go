@@ -58,7 +58,7 @@ type key struct{ types.OID }
 
 // Of returns the scheme of a partitioned table in catalog c. The caller's descriptor may be from an earlier catalog.
 func Of(c catalog.Snapshot, table *desc.Relation) *Scheme {
-	return c.Memo(key{table.OID}, func() any {
+	return c.MemoLocal(key{table.OID}, func() any {
 		table := cmp.Or(c.Relation(table.OID), table)
 		if s, ok := schemes.Load(weak.Make(table)); ok {
 			return s
@@ -78,7 +78,7 @@ func WithLeaving(c catalog.Snapshot, table *desc.Relation) *Scheme {
 	if table.Leaving == 0 {
 		return Of(c, table)
 	}
-	return c.Memo(leavingKey{table.OID}, func() any {
+	return c.MemoLocal(leavingKey{table.OID}, func() any {
 		whole := *cmp.Or(c.Relation(table.OID), table)
 		whole.Children = whole.ChildrenWithDetaching()
 		s, _ := schemeOf(c, &whole)

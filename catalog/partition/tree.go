@@ -21,7 +21,7 @@ type treeKey struct{ types.OID }
 
 // Under is the tree of a table, as the catalog has it (see Of).
 func Under(c catalog.Snapshot, table *desc.Relation) *Tree {
-	return c.Memo(treeKey{table.OID}, func() any {
+	return c.MemoLocal(treeKey{table.OID}, func() any {
 		table := cmp.Or(c.Relation(table.OID), table)
 		return &Tree{All: table.InheritanceTree(c), Leaves: leaves(c, table)}
 	}).(*Tree)

@@ -23,7 +23,7 @@ func InternalSchema(e *desc.Extension, schema types.OID, created func(desc.ID) b
 }
 
 // span is a bundled extension with the range of its members' OIDs. Most other objects lie outside, so the index of all members is
-// seldom needed, which matters while statements keep changing the catalog.
+// seldom needed.
 type span struct {
 	*desc.Extension
 	first, last types.OID
@@ -32,11 +32,13 @@ type span struct {
 
 type spansKey struct{}
 
+var extensionClass = []types.OID{desc.ClassExtension}
+
 func spans(s catalog.Snapshot) []span {
 	if s.Count(desc.ClassExtension) == 0 {
 		return nil
 	}
-	return s.Memo(spansKey{}, func() any {
+	return s.MemoIncremental(spansKey{}, extensionClass, func(any, []desc.Object, []desc.Object) any {
 		var list []span
 		for o := range s.All(desc.ClassExtension) {
 			if _, ok := bundled[o.Lookup().Name]; ok {

@@ -118,7 +118,7 @@ func Grantor(s catalog.Snapshot, role, owner types.OID, grants []desc.Grant, wan
 		return owner, wanted
 	}
 	grantor = role
-	walk(s, role, withInherit, func(r types.OID) bool {
+	for _, r := range memberships(s, role, withInherit).list {
 		options := desc.Privilege(0)
 		if r == owner {
 			options = wanted
@@ -131,8 +131,10 @@ func Grantor(s catalog.Snapshot, role, owner types.OID, grants []desc.Grant, wan
 		if bits.OnesCount32(uint32(options)) > bits.OnesCount32(uint32(may)) {
 			grantor, may = r, options
 		}
-		return may == wanted
-	})
+		if may == wanted {
+			break
+		}
+	}
 	return grantor, may
 }
 

@@ -14,7 +14,12 @@ import (
 // nobody is a catalog without superusers and memberships.
 type nobody struct{ catalog.Snapshot }
 
-func (nobody) Role(types.OID) *desc.Role            { return nil }
+func (nobody) Role(types.OID) *desc.Role { return nil }
+func (nobody) Database() types.OID       { return 0 }
+
+func (nobody) MemoIncremental(_ any, _ []types.OID, update func(any, []desc.Object, []desc.Object) any) any {
+	return update(nil, nil, nil)
+}
 func (nobody) Get(class, oid types.OID) desc.Object { return nil }
 
 // TestGrants gives and takes the right to read, among the owner 1 and others. A step is "1>2" (1 gives 2), "1>2*" (with the option to

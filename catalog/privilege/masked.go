@@ -5,6 +5,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/label"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -19,14 +20,10 @@ func MaskedBy(s catalog.Snapshot, role types.OID) types.OID {
 		return 0
 	}
 	return s.Memo(maskedKey(role), func() any {
-		var by types.OID
-		walk(s, role, withInherit, func(r types.OID) bool {
-			if _, found := label.Of(s, MaskProvider, desc.ID{Class: desc.ClassRole, OID: r}); found {
-				by = r
-			}
-			return by != 0
+		return sliceutil.First(memberships(s, role, withInherit).list, func(r types.OID) bool {
+			_, found := label.Of(s, MaskProvider, desc.ID{Class: desc.ClassRole, OID: r})
+			return found
 		})
-		return by
 	}).(types.OID)
 }
 

@@ -12,7 +12,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/internal/compat"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -46,47 +46,6 @@ var Defaults = map[byte]struct{ Public, Owner desc.Privilege }{
 	'p': {0, desc.SetParameter | desc.AlterSystem},
 }
 
-// path selects the memberships that a search follows.
-type path uint8
-
-const (
-	anyGrant path = iota
-	withInherit
-	withSet
-)
-
-// walk calls fn on a role and those it is a member of, once each and nearest first, until fn returns true.
-func walk(s catalog.Snapshot, role types.OID, by path, fn func(types.OID) (done bool)) {
-	seen := map[types.OID]bool{role: true}
-	list := []types.OID{role}
-	for i := 0; i < len(list); i++ {
-		if fn(list[i]) {
-			return
-		}
-		r := s.Role(list[i])
-		if r == nil {
-			continue
-		}
-		next := func(of types.OID) {
-			if !seen[of] {
-				seen[of] = true
-				list = append(list, of)
-			}
-		}
-		for _, m := range r.MemberOf {
-			if by == anyGrant || by == withInherit && r.Inherits(m) || by == withSet && !m.NoSet {
-				next(m.Role)
-			}
-		}
-		if by == withInherit && r.NoInherit && !compat.MembershipOptions.In(s.Level()) {
-			continue
-		}
-		if d, ok := s.Get(desc.ClassDatabase, s.Database()).(*desc.Database); ok && d.Owner == list[i] {
-			next(DatabaseOwner)
-		}
-	}
-}
-
 // Superuser reports whether a role is a superuser.
 func Superuser(s catalog.Snapshot, role types.OID) bool {
 	r := s.Role(role)
@@ -94,12 +53,7 @@ func Superuser(s catalog.Snapshot, role types.OID) bool {
 }
 
 func reaches(s catalog.Snapshot, role, of types.OID, by path) bool {
-	found := false
-	walk(s, role, by, func(r types.OID) bool {
-		found = r == of
-		return found
-	})
-	return found
+	return role == of || memberships(s, role, by).has[of]
 }
 
 // Member reports whether a role is a direct or indirect member of another, or is a superuser.
@@ -130,14 +84,11 @@ func NearestAdmin(s catalog.Snapshot, role, of types.OID) types.OID {
 	return findAdmin(s, role, of, withInherit)
 }
 
-func findAdmin(s catalog.Snapshot, role, of types.OID, by path) (admin types.OID) {
-	walk(s, role, by, func(x types.OID) bool {
-		if r := s.Role(x); r != nil && slices.ContainsFunc(r.MemberOf, func(m desc.Membership) bool { return m.Role == of && m.Admin }) {
-			admin = x
-		}
-		return admin != 0
+func findAdmin(s catalog.Snapshot, role, of types.OID, by path) types.OID {
+	return sliceutil.First(memberships(s, role, by).list, func(x types.OID) bool {
+		r := s.Role(x)
+		return r != nil && slices.ContainsFunc(r.MemberOf, func(m desc.Membership) bool { return m.Role == of && m.Admin })
 	})
-	return admin
 }
 
 // Held returns a role's privileges on an object, and those of them that it may grant. class is a letter of Defaults. grants is
@@ -156,11 +107,7 @@ func HeldOn(s catalog.Snapshot, role, owner types.OID, class byte, grants []desc
 		d := Defaults[class]
 		grants = []desc.Grant{{Grantee: owner, Privileges: d.Owner}, {Privileges: d.Public}}
 	}
-	roles := map[types.OID]bool{}
-	walk(s, role, withInherit, func(r types.OID) bool {
-		roles[r] = true
-		return false
-	})
+	roles := memberships(s, role, withInherit).has
 	for _, g := range grants {
 		if g.Grantee == 0 || roles[g.Grantee] {
 			if g.ImpliesMaintain() && g.Grantee != owner { // a grant to oneself confers nothing new

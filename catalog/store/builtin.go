@@ -21,17 +21,16 @@ func (st *state) nameBuiltinSchema(changed desc.Object) {
 		return
 	}
 	name := catalog.BuiltinName
-	if holder := st.names.at(desc.Lookup{Class: desc.ClassSchema, Name: name}); holder != nil && holder.ID() != builtinSchemaID {
+	if holder := st.names.At(desc.Lookup{Class: desc.ClassSchema, Name: name}); holder != nil && holder.ID() != builtinSchemaID {
 		name = catalog.BuiltinAlias
 	}
 	if schema.Name != name {
 		renamed := *schema
 		renamed.Name, schema = name, &renamed
 		st.objects.set(builtinSchemaID, schema)
-		st.relist(builtinSchemaID)
 	}
-	st.names.set(schema.Lookup(), schema)
-	st.names.set(desc.Lookup{Class: desc.ClassSchema, Name: catalog.BuiltinAlias}, schema)
+	st.names.Set(schema.Lookup(), schema)
+	st.names.Set(desc.Lookup{Class: desc.ClassSchema, Name: catalog.BuiltinAlias}, schema)
 }
 
 // checkBuiltin refuses a descriptor that would add to the built-in schema, or change more of it than privileges and comments.

@@ -7,29 +7,30 @@ import (
 
 // HasConstraint implements catalog.Snapshot.
 func (s *snapshot) HasConstraint(schema types.OID, name string) bool {
-	return s.own.constraints.at(desc.Lookup{Namespace: schema, Name: name}) > 0
+	return s.own.constraints.At(desc.Lookup{Namespace: schema, Name: name}) > 0
 }
 
-// countConstraints updates the counts of constraint names when an object is added (by = 1) or removed (by = -1).
-func (st *state) countConstraints(o desc.Object, by int) {
-	count := func(schema types.OID, name string) {
-		key := desc.Lookup{Namespace: schema, Name: name}
-		if n := st.constraints.at(key) + by; n > 0 {
-			st.constraints.set(key, n)
-		} else {
-			st.constraints.remove(key)
-		}
-	}
+// constraintsOf lists the schemas and names of an object's constraints. o may be nil.
+func constraintsOf(o desc.Object) (names []desc.Lookup) {
 	switch o := o.(type) {
 	case *desc.Relation:
 		for name := range o.ConstraintNames() {
-			count(o.Schema, name)
+			names = append(names, desc.Lookup{Namespace: o.Schema, Name: name})
 		}
 	case *desc.Type:
 		if o.Domain != nil {
 			for i := range o.Domain.Checks {
-				count(o.Schema, o.Domain.Checks[i].Name)
+				names = append(names, desc.Lookup{Namespace: o.Schema, Name: o.Domain.Checks[i].Name})
 			}
 		}
+	}
+	return names
+}
+
+func (st *state) countConstraint(name desc.Lookup, by int) {
+	if n := st.constraints.At(name) + by; n > 0 {
+		st.constraints.Set(name, n)
+	} else {
+		st.constraints.Delete(name)
 	}
 }

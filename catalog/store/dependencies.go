@@ -117,7 +117,7 @@ func (s *snapshot) noteType(oid types.OID) {
 	if oid < desc.FirstUser {
 		return
 	}
-	switch r := s.reads; o := s.own.typed.at(oid).(type) {
+	switch r := s.reads; o := s.own.typed.At(oid).(type) {
 	case *desc.Relation:
 		r.noteRelation(o.OID)
 	case *desc.Type:
@@ -244,7 +244,7 @@ func (s *snapshot) descriptor() desc.Object {
 }
 
 func (s *snapshot) resolve(name desc.Lookup) types.OID {
-	if o := s.own.names.at(name); o != nil {
+	if o := s.own.names.At(name); o != nil {
 		return o.ID().OID
 	}
 	return 0
@@ -272,10 +272,10 @@ func DependenciesOf(of catalog.Snapshot) Dependencies {
 		d.parts.routinesAndTypes = new(s.own.routinesAndTypes)
 	}
 	for i, oid := range r.objects {
-		d.parts.objects[i] = stampedObject{oid, s.own.stamps.at(oid)}
+		d.parts.objects[i] = stampedObject{oid, s.own.stamps.At(oid)}
 	}
 	for i, name := range r.routines {
-		d.parts.routines[i] = stampedRoutines{name, s.own.overloads.at(name).stamp}
+		d.parts.routines[i] = stampedRoutines{name, s.own.overloads.At(name).stamp}
 	}
 	for i, name := range r.names {
 		d.parts.names[i] = resolvedName{name, s.resolve(name)}
@@ -293,8 +293,8 @@ func (d *Dependencies) Hold(in catalog.Snapshot) bool {
 	p := d.parts
 	if !ok || p == nil || p.epochs != s.epochs() || p.database != s.descriptor() ||
 		p.routinesAndTypes != nil && *p.routinesAndTypes != s.own.routinesAndTypes ||
-		slices.ContainsFunc(p.objects, func(o stampedObject) bool { return s.own.stamps.at(o.oid) != o.stamp }) ||
-		slices.ContainsFunc(p.routines, func(r stampedRoutines) bool { return s.own.overloads.at(r.name).stamp != r.stamp }) ||
+		slices.ContainsFunc(p.objects, func(o stampedObject) bool { return s.own.stamps.At(o.oid) != o.stamp }) ||
+		slices.ContainsFunc(p.routines, func(r stampedRoutines) bool { return s.own.overloads.At(r.name).stamp != r.stamp }) ||
 		slices.ContainsFunc(p.names, func(n resolvedName) bool { return s.resolve(n.name) != n.oid }) {
 		return false
 	}

@@ -48,7 +48,7 @@ func (s *Store) SnapshotAt(ctx context.Context, view kv.View, database types.OID
 	then := &snapshot{version: s.draft(), database: database, shared: now.shared.clone(), builtin: s.builtin}
 	err = rows(ctx, view.Scan(spanOf(0), kv.ScanOptions{}), func(b *kv.Batch, i int) error {
 		c, err := readChange(b.Key(i), b.Value(i))
-		if err == nil && then.shared.objects.at(c.id) == nil && then.shared.names.at(c.object.Lookup()) == nil {
+		if err == nil && then.shared.objects.at(c.id) == nil && then.shared.names.At(c.object.Lookup()) == nil {
 			then.shared.put(c.object)
 		}
 		return err

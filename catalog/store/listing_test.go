@@ -1,6 +1,7 @@
 package store
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -28,13 +29,9 @@ func TestListing(t *testing.T) {
 		if r.IntN(4) > 0 {
 			continue
 		}
-		got := st.list(desc.ClassSchema)
-		st.lists.Delete(desc.ClassSchema)
-		if want := st.list(desc.ClassSchema); !slices.Equal(got, want) || len(want) != st.counts[desc.ClassSchema] {
+		want := slices.SortedFunc(maps.Values(maps.Collect(st.objects.all())), compareObjects)
+		if got := st.list(desc.ClassSchema); !slices.Equal(got, want) {
 			t.Fatalf("round %d: %d objects are listed, there are %d", round, len(got), len(want))
-		}
-		if r.IntN(2) == 0 {
-			st.lists.Store(desc.ClassSchema, &listing{objects: got})
 		}
 	}
 }

@@ -115,8 +115,8 @@ func (s *Store) addStored(st *state, class types.OID, value []byte) (desc.Object
 	} else if r, ok := system.(*desc.Relation); ok {
 		st.put(granted(r, o.(*desc.Relation)))
 	}
-	if system := s.initial.names.at(o.Lookup()); system != nil && system.ID() != o.ID() && system.ID() != builtinSchemaID {
-		st.names.set(o.Lookup(), st.objects.at(system.ID())) // a later release has taken the name
+	if system := s.initial.names.At(o.Lookup()); system != nil && system.ID() != o.ID() && system.ID() != builtinSchemaID {
+		st.names.Set(o.Lookup(), st.objects.at(system.ID())) // a later release has taken the name
 	}
 	return o, nil
 }

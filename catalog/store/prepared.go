@@ -28,10 +28,7 @@ func (w *writer) Changes() ([]byte, error) {
 		return nil, nil
 	}
 	var list []preparedChange
-	for i, c := range w.changes {
-		if i+1 < len(w.changes) && w.changes[i+1].id == c.id {
-			continue // replaced at once
-		}
+	for _, c := range w.finalChanges(0) {
 		k := preparedChange{Database: c.database, ID: c.id}
 		if c.object != nil {
 			value, err := json.Marshal(c.object)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"iter"
 	"slices"
-	"sync"
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
@@ -46,7 +45,7 @@ func (s *snapshot) Get(class, oid types.OID) desc.Object {
 }
 
 func (s *snapshot) Find(l desc.Lookup) desc.Object {
-	found := s.in(l.Class).names.at(l)
+	found := s.in(l.Class).names.At(l)
 	if s.reads.open() {
 		s.noteFind(l, found)
 	}
@@ -76,16 +75,8 @@ func (s *snapshot) Dependents(on desc.ID) []desc.ID {
 	sub := on.Sub
 	on.Sub = 0
 	var out []desc.ID
-	set := s.own.dependents.at(on)
-	if set == nil {
-		return nil
-	}
-	for id := range set.all() {
-		o := s.own.objects.at(id)
-		if o == nil {
-			continue
-		}
-		for _, n := range o.Needs() {
+	for id := range s.own.dependents.In(on) {
+		for _, n := range s.own.objects.at(id).Needs() {
 			if n.On.Class == on.Class && n.On.OID == on.OID && (sub == 0 || n.On.Sub == sub) {
 				part := n.Sub
 				if desc.CommentedClass(id.Class) != 0 {
@@ -98,6 +89,23 @@ func (s *snapshot) Dependents(on desc.ID) []desc.ID {
 	}
 	slices.SortFunc(out, func(a, b desc.ID) int { return cmp.Or(cmp.Compare(a.Class, b.Class), cmp.Compare(a.OID, b.OID)) })
 	return out
+}
+
+// Mentioning implements catalog.Snapshot.
+func (s *snapshot) Mentioning(role types.OID, classes ...types.OID) (list []desc.Object) {
+	s.noteUntracked()
+	for _, st := range []*state{s.own, s.shared} {
+		if classes != nil && !slices.ContainsFunc(classes, func(class types.OID) bool { return s.in(class) == st }) {
+			continue
+		}
+		for id := range st.roles.In(role) {
+			if o := s.listed(st.objects.at(id)); o != nil && (classes == nil || slices.Contains(classes, id.Class)) {
+				list = append(list, o)
+			}
+		}
+	}
+	slices.SortFunc(list, compareObjects)
+	return list
 }
 
 func (s *snapshot) Relation(oid types.OID) *desc.Relation {
@@ -125,7 +133,7 @@ func (s *snapshot) Count(class types.OID) int {
 	if class != desc.ClassProc { // whose number only decides how the registry of functions is built
 		s.noteList(class)
 	}
-	return s.in(class).counts[class]
+	return s.in(class).objects.count(class)
 }
 
 // OwningRelation implements catalog.Snapshot.
@@ -133,8 +141,8 @@ func (s *snapshot) OwningRelation(oid types.OID) *desc.Relation {
 	if oid == 0 {
 		return nil
 	}
-	if r := s.own.holders.at(oid); r != nil {
-		return s.Relation(r.OID)
+	if holder := s.own.holders.At(oid); holder != 0 {
+		return s.Relation(holder)
 	}
 	s.noteUntracked()
 	return nil
@@ -143,54 +151,5 @@ func (s *snapshot) OwningRelation(oid types.OID) *desc.Relation {
 // RelationByStorage implements catalog.Snapshot.
 func (s *snapshot) RelationByStorage(storage uint32) *desc.Relation {
 	s.noteUntracked()
-	return s.own.stored.at(storage)
-}
-
-func (s *snapshot) TypesToken() any { return s.own.types }
-
-// memo is a cached value derived from a database's objects and the shared objects.
-type memo struct {
-	shared any // identifies the shared objects
-	once   sync.Once
-	value  any
-}
-
-// Memo implements catalog.Snapshot. A change to the shared objects also invalidates the value.
-func (s *snapshot) Memo(key any, make func() any) any {
-	return s.memo(&s.own.memos, s.shared, key, make)
-}
-
-// MemoDefinitions implements catalog.Snapshot.
-func (s *snapshot) MemoDefinitions(key any, make func() any) any {
-	return s.memo(s.own.definitions, s.shared.definitions, key, make)
-}
-
-func (s *snapshot) memo(memos *sync.Map, shared, key any, make func() any) any {
-	if s.level != compat.PG15 {
-		key = levelKey{s.level, key}
-	}
-	if old, ok := memos.Load(key); ok && old.(*memo).shared == shared {
-		return old.(*memo).get(s.reads, make)
-	}
-	m := &memo{shared: shared}
-	for {
-		old, loaded := memos.LoadOrStore(key, m)
-		if kept := old.(*memo); kept.shared == shared {
-			m = kept
-		} else if loaded && !memos.CompareAndSwap(key, old, m) {
-			continue
-		}
-		return m.get(s.reads, make)
-	}
-}
-
-func (m *memo) get(reads *Reads, make func() any) any {
-	m.once.Do(func() {
-		if reads.open() {
-			reads.enterMemo(1)
-			defer reads.enterMemo(-1)
-		}
-		m.value = make()
-	})
-	return m.value
+	return s.own.stored.At(storage)
 }

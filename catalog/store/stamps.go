@@ -37,10 +37,10 @@ func (st *state) countOverloads(o desc.Object, by int) {
 		return
 	}
 	name := routineName{f.Schema, f.Name}
-	if now := st.overloads.at(name); now.count+by > 0 {
-		st.overloads.set(name, overloads{now.count + by, now.stamp})
+	if now := st.overloads.At(name); now.count+by > 0 {
+		st.overloads.Set(name, overloads{now.count + by, now.stamp})
 	} else {
-		st.overloads.remove(name)
+		st.overloads.Delete(name)
 	}
 }
 
@@ -81,13 +81,13 @@ func (c *stamping) object(o desc.Object) (tracked bool) {
 		st.stampFamily(o, c.stamp)
 		return o.OID >= desc.FirstUser && o.Dataflow == nil && c.typeDependents(o)
 	case *desc.Type:
-		st.stamps.set(o.OID, c.stamp)
+		st.stamps.Set(o.OID, c.stamp)
 		st.routinesAndTypes = c.stamp
 		// A leading underscore may rename the array type of another type.
 		return o.OID >= desc.FirstUser && !strings.HasPrefix(o.Name, "_") && c.typeDependents(o)
 	case *desc.Function:
 		name := routineName{o.Schema, o.Name}
-		st.overloads.set(name, overloads{st.overloads.at(name).count, c.stamp})
+		st.overloads.Set(name, overloads{st.overloads.At(name).count, c.stamp})
 		st.routinesAndTypes = c.stamp
 		return o.OID >= desc.FirstUser && c.dependents(o.ID())
 	case *desc.StatisticsObject:
@@ -113,14 +113,13 @@ func (c *stamping) typeDependents(o desc.Object) (tracked bool) {
 
 // dependents stamps the objects that need a type or routine.
 func (c *stamping) dependents(on desc.ID) (tracked bool) {
-	set := c.st.dependents.at(on)
-	if set == nil {
+	if c.st.dependents.Len(on) == 0 {
 		return true
 	}
 	if c.st.routinesAndTypes = c.stamp; c.reached == nil {
 		c.reached = map[desc.ID]bool{}
 	}
-	for id := range set.all() {
+	for id := range c.st.dependents.In(on) {
 		if o := c.st.objects.at(id); o != nil && !c.reached[id] {
 			if c.reached[id] = true; !c.object(o) {
 				return false
@@ -132,10 +131,10 @@ func (c *stamping) dependents(on desc.ID) (tracked bool) {
 
 // stampFamily stamps a relation, which may be nil, the table of an index, and their ancestors.
 func (st *state) stampFamily(r *desc.Relation, stamp uint64) {
-	if r == nil || r.OID < desc.FirstUser || st.stamps.at(r.OID) == stamp {
+	if r == nil || r.OID < desc.FirstUser || st.stamps.At(r.OID) == stamp {
 		return
 	}
-	st.stamps.set(r.OID, stamp)
+	st.stamps.Set(r.OID, stamp)
 	if r.Index != nil {
 		st.stampFamily(st.relation(r.Index.Table), stamp)
 	}

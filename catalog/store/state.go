@@ -2,54 +2,60 @@ package store
 
 import (
 	"iter"
-	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
+	"datapunk/internal/hamt"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
-// state is one version of one database's objects, or of the shared ones.
+// state is one version of one database's objects, or of the shared ones. Its maps are persistent, so a clone takes constant time
+// and a change logarithmic time.
 type state struct {
-	objects     layered[desc.ID, desc.Object]
-	names       layered[desc.Lookup, desc.Object]
-	dependents  layered[desc.ID, *dependents]          // keyed by the referenced object, with Sub 0
-	typed       layered[types.OID, desc.Object]        // maps a type, row type or array of either to its descriptor
-	types       *sync.Map                              // OID → *types.Type, built lazily; shared between states while typed is unchanged
-	known       *typeInterner                          // interns types across all states of the database
-	memos       sync.Map                               // key → *memo, built lazily; see snapshot.Memo
-	lists       sync.Map                               // class → *listing, likewise
-	holders     layered[types.OID, *desc.Relation]     // keyed by the OIDs of their constraints, defaults and rules
-	stored      layered[uint32, *desc.Relation]        // tables by their storages
-	constraints layered[desc.Lookup, int]              // number of constraints with each schema and name
+	objects     objectMap
+	names       hamt.Map[desc.Lookup, desc.Object]
+	dependents  hamt.Groups[desc.ID, desc.ID, int32]   // counts the dependencies on an object, with Sub 0, by dependent
+	roles       hamt.Groups[types.OID, desc.ID, int32] // counts the mentions of a role, by object
+	typed       hamt.Map[types.OID, desc.Object]       // maps a type, row type or array of either to its descriptor
+	holders     hamt.Map[types.OID, types.OID]         // the relations of constraints, defaults and rules
+	stored      hamt.Map[uint32, *desc.Relation]       // tables by their storages
+	constraints hamt.Map[desc.Lookup, int]             // number of constraints with each schema and name
 	parting     []*desc.Relation                       // see noteParting
-	counts      map[types.OID]int                      // of objects, by class
-	latest      atomic.Pointer[latestSnapshot]         // caches the result of Store.latest
-	stamps      layered[types.OID, uint64]             // of relations and types; see noteChange
-	overloads   layered[routineName, overloads]        // likewise, of routines
-	epoch       uint64                                 // the stamp of the last change that stamps does not track
-	definitions *sync.Map                              // like memos, for snapshot.MemoDefinitions; shared between states while valid
-	leveled     [compat.Count]atomic.Pointer[snapshot] // the last result of snapshot.At
+	bytes       int64                                  // the estimated memory of the objects that are not built in
 
-	routinesAndTypes uint64 // the stamp of the last change to any routine or type
-	bytes            int64  // the estimated memory of the objects that are not built in
+	stamps           hamt.Map[types.OID, uint64]      // of relations and types; see noteChange
+	overloads        hamt.Map[routineName, overloads] // likewise, of routines
+	routinesAndTypes uint64                           // the stamp of the last change to any routine or type
+	epoch            uint64                           // the stamp of the last change that stamps does not track
+
+	// The caches, which readers fill.
+	types        *sync.Map                                       // OID → *types.Type; shared between states while typed is unchanged
+	known        *typeInterner                                   // interns types across all states of the database
+	memos        sync.Map                                        // key → *memo; see snapshot.Memo
+	definitions  *sync.Map                                       // likewise for snapshot.MemoDefinitions; shared between states while valid
+	incrementals atomic.Pointer[hamt.Map[any, *incrementalMemo]] // see snapshot.MemoIncremental
+	latest       atomic.Pointer[latestSnapshot]                  // the result of Store.latest
+	leveled      [compat.Count]atomic.Pointer[snapshot]          // the last result of snapshot.At
 }
 
-// dependents is the set of objects that depend on one object. States share it, copy-on-write.
-type dependents = layered[desc.ID, bool]
-
 func newState() *state {
-	return &state{counts: map[types.OID]int{}, known: &typeInterner{}, types: &sync.Map{}, definitions: &sync.Map{}}
+	st := &state{known: &typeInterner{}, types: &sync.Map{}, definitions: &sync.Map{}}
+	st.incrementals.Store(new(hamt.Map[any, *incrementalMemo]))
+	return st
 }
 
 // clone copies a state.
 func (st *state) clone() *state {
-	c := &state{objects: st.objects.clone(), names: st.names.clone(), dependents: st.dependents.clone(), typed: st.typed.clone(),
-		holders: st.holders.clone(), stored: st.stored.clone(), constraints: st.constraints.clone(), parting: st.parting, counts: maps.Clone(st.counts), known: st.known, types: st.types,
-		stamps: st.stamps.clone(), overloads: st.overloads.clone(), routinesAndTypes: st.routinesAndTypes, epoch: st.epoch, definitions: st.definitions, bytes: st.bytes}
-	c.inherit(st)
+	c := &state{objects: st.objects.clone(), names: st.names.Clone(), dependents: st.dependents.Clone(), roles: st.roles.Clone(),
+		typed: st.typed.Clone(), holders: st.holders.Clone(), stored: st.stored.Clone(), constraints: st.constraints.Clone(),
+		parting: st.parting, bytes: st.bytes,
+		stamps: st.stamps.Clone(), overloads: st.overloads.Clone(), routinesAndTypes: st.routinesAndTypes, epoch: st.epoch,
+		types: st.types, known: st.known, definitions: st.definitions}
+	c.incrementals.Store(st.incrementals.Load())
 	return c
 }
 
@@ -66,49 +72,132 @@ func (st *state) put(o desc.Object) {
 		c.Columns = sequenceColumns
 		o = &c
 	}
-	o = st.reshaped(o)
-	id := o.ID()
-	st.remove(id)
-	st.objects.set(id, o)
-	st.noteChange(o)
-	st.relist(id)
-	if name := o.Lookup(); name.Name != "" && id != builtinSchemaID {
-		st.names.set(name, o)
+	st.replace(o.ID(), st.reshaped(o))
+}
+
+func (st *state) remove(id desc.ID) { st.replace(id, nil) }
+
+// replace stores a descriptor as it is, or removes the object if o is nil.
+func (st *state) replace(id desc.ID, o desc.Object) {
+	old := st.objects.at(id)
+	if old != nil {
+		st.unindex(old)
 	}
+	if o != nil {
+		st.objects.set(id, o)
+		st.index(o)
+	} else if old != nil {
+		st.objects.remove(id)
+	}
+	st.nameBuiltinSchema(old)
 	st.nameBuiltinSchema(o)
-	st.counts[id.Class]++
+
+	// A relation may have thousands of these, of which a change affects few.
+	eachChange(dependenciesOf(old), dependenciesOf(o), func(on desc.ID, by int) { count(&st.dependents, on, id, by) })
+	eachChange(desc.MentionedRoles(old), desc.MentionedRoles(o), func(role types.OID, by int) { count(&st.roles, role, id, by) })
+	eachChange(constraintsOf(old), constraintsOf(o), st.countConstraint)
+	st.indexParts(id.OID, partsOf(old), partsOf(o))
+}
+
+func (st *state) index(o desc.Object) {
+	st.noteChange(o)
+	if name := o.Lookup(); name.Name != "" && o.ID() != builtinSchemaID {
+		st.names.Set(name, o)
+	}
 	st.bytes += memoryOf(o)
-	st.countConstraints(o, 1)
 	st.countOverloads(o, 1)
 	for _, oid := range typesOf(o) {
-		st.typed.set(oid, o)
+		st.typed.Set(oid, o)
 		st.types = &sync.Map{}
 	}
 	if r, ok := o.(*desc.Relation); ok {
 		for _, shape := range r.Shapes {
 			for _, oid := range typesOf(shape) {
-				st.typed.set(oid, shape)
+				st.typed.Set(oid, shape)
 			}
 		}
-		for oid := range parts(r) {
-			st.holders.set(oid, r)
-		}
 		if r.Storage != 0 && r.Index == nil { // a primary key has that of its table
-			st.stored.set(r.Storage, r)
+			st.stored.Set(r.Storage, r)
 		}
 		st.noteParting(nil, r)
 		r.MarkStored()
 	}
-	for _, n := range o.Needs() {
-		on := n.On
-		on.Sub = 0
-		set := &dependents{}
-		if old := st.dependents.at(on); old != nil {
-			*set = old.clone()
-		}
-		set.set(id, true)
-		st.dependents.set(on, set)
+}
+
+func (st *state) unindex(old desc.Object) {
+	st.noteChange(old)
+	if id := old.ID(); id.Class == desc.ClassRelation || id.Class == desc.ClassType {
+		st.stamps.Delete(id.OID)
 	}
+	if name := old.Lookup(); st.names.At(name) == old {
+		st.names.Delete(name)
+	}
+	st.bytes -= memoryOf(old)
+	st.countOverloads(old, -1)
+	for _, oid := range typesOf(old) {
+		st.typed.Delete(oid)
+		st.types = &sync.Map{}
+	}
+	if r, ok := old.(*desc.Relation); ok {
+		if st.stored.At(r.Storage) == r {
+			st.stored.Delete(r.Storage)
+		}
+		st.noteParting(r, nil)
+	}
+}
+
+// eachChange calls fn with -1 for the elements of old and with 1 for those of now, except for their common prefix and suffix.
+func eachChange[T comparable](old, now []T, fn func(element T, by int)) {
+	for len(old) > 0 && len(now) > 0 && old[0] == now[0] {
+		old, now = old[1:], now[1:]
+	}
+	for len(old) > 0 && len(now) > 0 && old[len(old)-1] == now[len(now)-1] {
+		old, now = old[:len(old)-1], now[:len(now)-1]
+	}
+	for _, element := range now {
+		fn(element, 1)
+	}
+	for _, element := range old {
+		fn(element, -1)
+	}
+}
+
+// count changes the number of an object's references to something.
+func count[G comparable](counts *hamt.Groups[G, desc.ID, int32], to G, from desc.ID, by int) {
+	if n := counts.At(to, from) + int32(by); n > 0 {
+		counts.Set(to, from, n)
+	} else {
+		counts.Delete(to, from)
+	}
+}
+
+// dependenciesOf lists what an object depends on, with Sub 0. o may be nil.
+func dependenciesOf(o desc.Object) []desc.ID {
+	if o == nil {
+		return nil
+	}
+	return sliceutil.Map(o.Needs(), func(n desc.Need) desc.ID { return desc.ID{Class: n.On.Class, OID: n.On.OID} })
+}
+
+// indexParts replaces the parts that a relation holds. It may take them over from a copy of it.
+func (st *state) indexParts(relation types.OID, old, now []types.OID) {
+	eachChange(old, now, func(part types.OID, by int) {
+		if by < 0 && st.holders.At(part) == relation {
+			st.holders.Delete(part)
+		}
+	})
+	for _, part := range now {
+		if st.holders.At(part) != relation {
+			st.holders.Set(part, relation)
+		}
+	}
+}
+
+func partsOf(o desc.Object) []types.OID {
+	if r, ok := o.(*desc.Relation); ok {
+		return slices.Collect(parts(r))
+	}
+	return nil
 }
 
 // typesOf returns the OIDs of the type or row type that an object defines, and of its array type.
@@ -157,51 +246,6 @@ func parts(r *desc.Relation) iter.Seq[types.OID] {
 		}
 		if r.View != nil {
 			yield(r.View.RuleOID)
-		}
-	}
-}
-
-func (st *state) remove(id desc.ID) {
-	old := st.objects.at(id)
-	if old == nil {
-		return
-	}
-	st.objects.remove(id)
-	if st.noteChange(old); id.Class == desc.ClassRelation || id.Class == desc.ClassType {
-		st.stamps.remove(id.OID)
-	}
-	st.relist(id)
-	if name := old.Lookup(); st.names.at(name) == old {
-		st.names.remove(name)
-	}
-	st.nameBuiltinSchema(old)
-	st.counts[id.Class]--
-	st.bytes -= memoryOf(old)
-	st.countConstraints(old, -1)
-	st.countOverloads(old, -1)
-	for _, oid := range typesOf(old) {
-		st.typed.remove(oid)
-		st.types = &sync.Map{}
-	}
-	if r, ok := old.(*desc.Relation); ok {
-		for oid := range parts(r) {
-			st.holders.remove(oid)
-		}
-		if st.stored.at(r.Storage) == r {
-			st.stored.remove(r.Storage)
-		}
-		st.noteParting(r, nil)
-	}
-	for _, n := range old.Needs() {
-		on := n.On
-		on.Sub = 0
-		if old := st.dependents.at(on); old != nil {
-			set := old.clone()
-			if set.remove(id); set.empty() {
-				st.dependents.remove(on)
-			} else {
-				st.dependents.set(on, &set)
-			}
 		}
 	}
 }

@@ -2,7 +2,9 @@ package store
 
 import (
 	"fmt"
+	"maps"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -18,29 +20,8 @@ func TestDropped(t *testing.T) {
 	schema := &desc.Schema{OID: types.Public, Name: "public"}
 	st.put(schema)
 	size := func() int {
-		n := 0
-		for range st.objects.all() {
-			n++
-		}
-		for range st.names.all() {
-			n++
-		}
-		for range st.dependents.all() {
-			n++
-		}
-		for range st.typed.all() {
-			n++
-		}
-		for range st.holders.all() {
-			n++
-		}
-		for range st.stamps.all() {
-			n++
-		}
-		for range st.overloads.all() {
-			n++
-		}
-		return n
+		return len(maps.Collect(st.objects.all())) + st.names.Len() + len(slices.Collect(st.dependents.Keys())) + st.typed.Len() +
+			len(slices.Collect(st.roles.Keys())) + st.holders.Len() + st.stamps.Len() + st.overloads.Len()
 	}
 	before := size()
 	for oid := types.OID(20000); oid < 28000; oid += 8 {
@@ -52,7 +33,7 @@ func TestDropped(t *testing.T) {
 		routine := &desc.Function{OID: oid + 6, Name: fmt.Sprint("f", oid), Schema: schema.OID, Return: enum.OID}
 		st.put(routine)
 		st.put(enum)
-		if st.dependents.at(table.ID()) == nil {
+		if st.dependents.Len(table.ID()) == 0 {
 			t.Fatal("an index does not depend on its table")
 		}
 		st = st.clone()
@@ -64,9 +45,6 @@ func TestDropped(t *testing.T) {
 	}
 	if after := size(); after != before {
 		t.Errorf("%d entries stay of tables that are gone", after-before)
-	}
-	if top := len(st.dependents.top) + len(st.dependents.base); top > 100 {
-		t.Errorf("%d entries are kept to say that there are none", top)
 	}
 }
 

@@ -96,13 +96,8 @@ func (p *Past) set(key, value []byte) (own bool, err error) {
 	if c, err = readChange(key, value); err != nil {
 		return false, err
 	}
-	next := *p.now
-	next.own, next.shared, next.version = next.own.clone(), next.shared.clone(), p.store.draft()
-	if c.object == nil {
-		next.in(c.id.Class).remove(c.id)
-	} else {
-		next.in(c.id.Class).put(c.object)
-	}
-	p.now = &next
+	next := p.store.edit(p.now)
+	next.state(c.id.Class).apply(c)
+	p.now = next.snapshot
 	return c.database != 0, nil
 }

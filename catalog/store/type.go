@@ -22,7 +22,7 @@ func (s *snapshot) Type(oid types.OID) *types.Type {
 		return t.(*types.Type)
 	}
 	var t *types.Type
-	switch o := s.own.typed.at(oid).(type) {
+	switch o := s.own.typed.At(oid).(type) {
 	case *desc.Relation:
 		if t = s.rowType(o); oid != o.RowType {
 			t = s.arrayOf(s.Type(o.RowType))

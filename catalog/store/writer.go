@@ -4,12 +4,13 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
-	"iter"
 	"slices"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
+	"datapunk/internal/maputil"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/types"
 )
@@ -26,6 +27,7 @@ type change struct {
 	id       desc.ID
 	object   desc.Object
 	waits    bool // buffered: not yet written to the transaction
+	previous int  // in a writer, the index of the change to the same object before it, or -1
 }
 
 // writer implements catalog.Writer.
@@ -36,6 +38,7 @@ type writer struct {
 	base     *snapshot
 	view     *snapshot // base with the changes
 	changes  []change
+	last     map[desc.ID]int // the index of the last change to each object
 	hooked   bool
 	putsOff  bool
 	level    compat.Level
@@ -43,7 +46,7 @@ type writer struct {
 	timeout  *int64 // see UseLockTimeout
 }
 
-// markedView is the view at the last Mark. It saves Since from replaying all earlier changes of a long transaction.
+// markedView is the view at the last Mark. It spares Since and RollbackTo from computing it.
 type markedView struct {
 	mark int
 	view *snapshot
@@ -61,43 +64,6 @@ func (w *writer) SetLevel(level compat.Level) { w.level = level }
 
 func (w *writer) UseLockTimeout(timeout *int64) { w.timeout = timeout }
 
-// Refresh moves to the latest committed version and applies the changes again.
-func (w *writer) Refresh() error {
-	base, err := w.store.latest(w.database)
-	if err != nil {
-		return err
-	}
-	if base != w.base {
-		w.base = base
-		w.rebuild()
-	}
-	return nil
-}
-
-func (w *writer) rebuild() {
-	w.view, w.marked = w.base, markedView{}
-	if len(w.changes) == 0 {
-		return
-	}
-	v := *w.base
-	v.own, v.shared = v.own.clone(), v.shared.clone()
-	v.version = w.store.draft()
-	w.view = &v
-	for _, c := range w.changes {
-		w.apply(c)
-	}
-}
-
-func (w *writer) apply(c change) {
-	st := w.view.own
-	if Shared(c.id.Class) {
-		st = w.view.shared
-	} else if c.database != w.database {
-		return
-	}
-	st.apply(c)
-}
-
 func (w *writer) Dirty() bool { return len(w.changes) > 0 }
 
 func (w *writer) Mark() int {
@@ -107,45 +73,47 @@ func (w *writer) Mark() int {
 
 func (w *writer) Since(mark int) (catalog.Snapshot, []desc.ID) {
 	mark = min(mark, len(w.changes))
-	var changed []desc.ID
-	for i := range lastOfEach(w.changes[mark:]) {
-		changed = append(changed, w.changes[mark+i].id)
-	}
-	slices.Reverse(changed)
-	if w.marked.view != nil && w.marked.mark == mark {
-		return w.marked.view.At(w.level), changed
-	}
-	before := writer{store: w.store, database: w.database, base: w.base, changes: w.changes[:mark], level: w.level}
-	before.rebuild()
-	return before.Snapshot(), changed
+	return w.viewAt(mark).At(w.level), w.changedSince(mark)
 }
 
-func (w *writer) RollbackTo(mark int) {
-	if mark < len(w.changes) {
-		w.changes = w.changes[:mark]
-		w.hooked = len(w.changes) > 0 && w.hooked
-		w.rebuild()
+// changedSince lists the objects that have changed after a mark, in the order of their last changes.
+func (w *writer) changedSince(mark int) []desc.ID {
+	return sliceutil.Map(w.finalChanges(mark), func(c change) desc.ID { return c.id })
+}
+
+// finalChanges returns the changes after a mark that no later one replaces.
+func (w *writer) finalChanges(mark int) (final []change) {
+	for i := mark; i < len(w.changes); i++ {
+		if w.last[w.changes[i].id] == i {
+			final = append(final, w.changes[i])
+		}
 	}
+	return final
+}
+
+// wrote reports whether the transaction has changed an object.
+func (w *writer) wrote(id desc.ID) bool {
+	_, ok := w.last[id]
+	return ok
 }
 
 // add records a change, and replaces the view by one that includes it.
 func (w *writer) add(c change) {
+	c.previous = w.lastBefore(c.id, len(w.changes))
+	maputil.Put(&w.last, c.id, len(w.changes))
 	w.changes = append(w.changes, c)
-	v := *w.view
-	v.own, v.shared = v.own.clone(), v.shared.clone()
-	v.version = w.store.draft()
-	w.view = &v
-	w.apply(c)
-	if !w.hooked {
+	next := w.store.edit(w.view)
+	next.state(c.id.Class).apply(c)
+	if w.view = next.snapshot; !w.hooked {
 		w.hooked = true
-		w.txn.OnCommit(func(ts kv.Timestamp) { w.store.publish(settled(w.changes, ts)) })
+		w.txn.OnCommit(func(ts kv.Timestamp) { w.store.publish(settled(w.finalChanges(0), ts)) })
 	}
 }
 
 // settled finalizes the changes at commit. It replaces desc.Pending by the commit timestamp, and clears the New flag of enum
 // labels.
 func settled(changes []change, ts kv.Timestamp) []change {
-	for i := range lastOfEach(changes) {
+	for i := range changes {
 		switch o := changes[i].object.(type) {
 		case *desc.Relation:
 			if r := *o; r.Since == desc.Pending || r.Left == desc.Pending {
@@ -180,7 +148,7 @@ func (w *writer) claim(ctx context.Context, id desc.ID, source desc.Object) erro
 		return nil
 	}
 	seen := w.base.in(id.Class).objects.at(id)
-	if seen == nil && source == nil || seen != w.view.in(id.Class).objects.at(id) { // new, or already written by this transaction
+	if seen == nil && source == nil || w.wrote(id) {
 		return nil
 	}
 	if err := w.txn.LockRow(ctx, objectKey(w.database, id), kv.Exclusive, kv.Wait{Timeout: *w.timeout}); err != nil {
@@ -254,7 +222,7 @@ func (w *writer) DeferWrites() { w.putsOff = true }
 func (w *writer) mayWait(o desc.Object) bool {
 	id := o.ID()
 	before := w.view.in(id.Class).objects.at(id)
-	if !w.putsOff || before == nil || before == w.base.in(id.Class).objects.at(id) {
+	if !w.putsOff || before == nil || !w.wrote(id) {
 		return false
 	}
 	if t, ok := o.(*desc.Type); ok && len(t.Labels) > len(before.(*desc.Type).Labels) {
@@ -264,8 +232,8 @@ func (w *writer) mayWait(o desc.Object) bool {
 }
 
 func (w *writer) Flush(ctx context.Context) error {
-	for i := range lastOfEach(w.changes) {
-		if c := &w.changes[i]; c.waits {
+	for i := range slices.Backward(w.changes) {
+		if c := &w.changes[i]; c.waits && w.last[c.id] == i {
 			if err := w.write(ctx, c.object); err != nil {
 				return err
 			}
@@ -286,19 +254,6 @@ func commitKey(database types.OID) []byte {
 // HoldCommits implements catalog.Store.
 func (s *Store) HoldCommits(ctx context.Context, txn kv.Txn, database types.OID) error {
 	return txn.LockRow(ctx, commitKey(database), kv.Exclusive, kv.Wait{})
-}
-
-// lastOfEach iterates backwards over the indexes of the last change to each object.
-func lastOfEach(changes []change) iter.Seq[int] {
-	return func(yield func(int) bool) {
-		seen := map[desc.ID]bool{}
-		for i, c := range slices.Backward(changes) {
-			if !seen[c.id] && !yield(i) {
-				return
-			}
-			seen[c.id] = true
-		}
-	}
 }
 
 func (w *writer) Delete(ctx context.Context, id desc.ID) error {

@@ -102,7 +102,7 @@ func ExtensionOf(s catalog.Snapshot, id desc.ID) *desc.Extension {
 	if s.Count(desc.ClassExtension) == 0 {
 		return nil
 	}
-	all := s.Memo(membersKey{}, func() any {
+	all := s.MemoIncremental(membersKey{}, []types.OID{desc.ClassExtension}, func(any, []desc.Object, []desc.Object) any {
 		all := map[desc.ID]*desc.Extension{}
 		for o := range s.All(desc.ClassExtension) {
 			e := o.(*desc.Extension)

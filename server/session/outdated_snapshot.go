@@ -25,7 +25,7 @@ type filled struct {
 }
 
 func filledIn(snapshot catalog.Snapshot) *filled {
-	return snapshot.Memo(sinceKey{}, func() any {
+	return snapshot.MemoLocal(sinceKey{}, func() any {
 		f := new(filled)
 		for o := range snapshot.All(desc.ClassRelation) {
 			r := o.(*desc.Relation)

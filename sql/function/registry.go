@@ -74,26 +74,8 @@ type Registry struct {
 	opList    []*Operator
 	bySource  map[string]*Impl
 	libraries map[string]func(symbol string) *Impl // of functions in LANGUAGE C
-	users     *users
-	recorder  catalog.RoutineRecorder // or nil
-	// RoutineCache is package routine's cache of what it built from each database's last catalog.
-	RoutineCache *sync.Map
-}
-
-// Users has the user-defined functions, operators and casts of a database.
-type Users struct {
-	Funcs     []*Func // by OID
-	Named     []*Func // the same functions in the order of ByName; nil if not sorted yet
-	Operators []*Operator
-	Casts     []*types.Cast
-}
-
-type users struct {
-	list      []*Func
-	named     []*Func
-	operators map[types.OID]*Operator
-	opsByName map[string][]*Operator
-	casts     map[[2]types.OID]*types.Cast
+	users     *Users                               // or nil
+	recorder  catalog.RoutineRecorder              // or nil
 }
 
 // New builds the registry of built-in functions from the embedded catalog data and the kernels. A kernel whose key matches no
@@ -108,7 +90,7 @@ func New(tables ...Table) (*Registry, error) {
 			impls[key] = impl
 		}
 	}
-	r := &Registry{RoutineCache: &sync.Map{}, funcs: map[types.OID]*Func{}, byName: map[string][]*Func{}, bySource: map[string]*Impl{},
+	r := &Registry{funcs: map[types.OID]*Func{}, byName: map[string][]*Func{}, bySource: map[string]*Impl{},
 		operators: map[types.OID]*Operator{}, opsByName: map[string][]*Operator{}}
 	used := map[string]bool{}
 	r.elsewhere = map[schemaName][]*Func{}
@@ -183,26 +165,10 @@ func New(tables ...Table) (*Registry, error) {
 	return r, nil
 }
 
-// ByName is the order of Users.Named.
-func ByName(a, b *Func) int {
-	return cmp.Or(cmp.Compare(a.Schema, b.Schema), cmp.Compare(a.Name, b.Name), cmp.Compare(a.OID, b.OID))
-}
-
-// With returns a copy of the registry that also has the given user-defined objects.
-func (r *Registry) With(u Users) *Registry {
+// With returns a copy of the registry that has the given user-defined objects.
+func (r *Registry) With(u *Users) *Registry {
 	out := *r
-	if u.Named == nil {
-		u.Named = slices.SortedFunc(slices.Values(u.Funcs), ByName)
-	}
-	out.users = &users{u.Funcs, u.Named, map[types.OID]*Operator{}, map[string][]*Operator{}, map[[2]types.OID]*types.Cast{}}
-	out.opList = append(r.opList[:len(r.opList):len(r.opList)], u.Operators...)
-	for _, o := range u.Operators {
-		out.users.operators[o.OID] = o
-		out.users.opsByName[o.Name] = append(out.users.opsByName[o.Name], o)
-	}
-	for _, c := range u.Casts {
-		out.users.casts[[2]types.OID{c.Source, c.Target}] = c
-	}
+	out.users = u
 	return &out
 }
 
@@ -261,21 +227,15 @@ func (r *Registry) Func(oid types.OID) *Func {
 	if f := r.funcs[oid]; f != nil {
 		return f
 	}
-	var list []*Func
-	if r.users != nil {
-		list = r.users.list
+	f := r.users.Func(oid)
+	switch {
+	case r.recorder == nil:
+	case f != nil:
+		r.recorder.NoteRoutines(f.Schema, f.Name)
+	case oid >= types.FirstUser:
+		r.recorder.NoteAllRoutines()
 	}
-	i, found := slices.BinarySearchFunc(list, oid, func(f *Func, oid types.OID) int { return cmp.Compare(f.OID, oid) })
-	if !found {
-		if r.recorder != nil && oid >= types.FirstUser {
-			r.recorder.NoteAllRoutines()
-		}
-		return nil
-	}
-	if r.recorder != nil {
-		r.recorder.NoteRoutines(list[i].Schema, list[i].Name)
-	}
-	return list[i]
+	return f
 }
 
 // Named lists the functions of a name in pg_catalog. It must not be changed.
@@ -309,13 +269,7 @@ func (r *Registry) usersIn(schema types.OID, name string) []*Func {
 	if r.users == nil {
 		return nil
 	}
-	all := r.users.named
-	first, _ := slices.BinarySearchFunc(all, &Func{Schema: schema, Name: name}, ByName)
-	last := first
-	for last < len(all) && all[last].Schema == schema && all[last].Name == name {
-		last++
-	}
-	return all[first:last:last]
+	return r.users.funcsByName.At(schemaName{schema, name})
 }
 
 // Funcs lists all functions by OID.
@@ -331,13 +285,13 @@ func (r *Registry) Users() []*Func {
 	if r.users == nil {
 		return nil
 	}
-	return r.users.list
+	return r.users.funcList()
 }
 
 // Cast returns the cast between two types, or nil. A built-in cast that a superuser has changed counts as user-defined.
 func (r *Registry) Cast(source, target types.OID) *types.Cast {
 	if r.users != nil {
-		if c := r.users.casts[[2]types.OID{source, target}]; c != nil {
+		if c := r.users.casts.At([2]types.OID{source, target}); c != nil {
 			return c
 		}
 	}
@@ -346,10 +300,10 @@ func (r *Registry) Cast(source, target types.OID) *types.Cast {
 
 // Operator returns the operator of an OID, or nil.
 func (r *Registry) Operator(oid types.OID) *Operator {
-	if o := r.operators[oid]; o != nil || r.users == nil {
+	if o := r.operators[oid]; o != nil {
 		return o
 	}
-	return r.users.operators[oid]
+	return r.users.Operator(oid)
 }
 
 // OperatorsNamed lists the operators of a name in pg_catalog. It must not be changed.
@@ -360,11 +314,16 @@ func (r *Registry) UsersOperators(name string) []*Operator {
 	if r.users == nil {
 		return nil
 	}
-	return r.users.opsByName[name]
+	return r.users.operatorsByName.At(name)
 }
 
 // Operators lists all operators by OID. It must not be changed.
-func (r *Registry) Operators() []*Operator { return r.opList }
+func (r *Registry) Operators() []*Operator {
+	if r.users == nil {
+		return r.opList
+	}
+	return append(slices.Clip(r.opList), r.users.operatorList()...)
+}
 
 // FindOperator returns the operator of pg_catalog of exactly these types, or nil.
 func (r *Registry) FindOperator(name string, left, right *types.Type) *Operator {

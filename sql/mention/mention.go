@@ -140,7 +140,7 @@ func (f *finder) typeName(name []string, location int32) {
 // Routines returns the users' routines of a name in a schema.
 func Routines(c catalog.Snapshot, schema types.OID, name string) []desc.ID {
 	type memoKey struct{}
-	byName := c.Memo(memoKey{}, func() any {
+	byName := c.MemoIncremental(memoKey{}, []types.OID{desc.ClassProc}, func(any, []desc.Object, []desc.Object) any {
 		all := map[desc.Lookup][]desc.ID{}
 		for o := range c.All(desc.ClassProc) {
 			f := o.(*desc.Function)

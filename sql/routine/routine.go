@@ -5,7 +5,6 @@ package routine
 import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/internal/compat"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -19,7 +18,7 @@ const (
 	PLpgSQL  types.OID = desc.PLpgSQLLanguage
 )
 
-type key struct{ level compat.Level }
+type key struct{}
 
 // Registry is the functions, operators and casts there are in a catalog: PostgreSQL's own and
 // the users'. If the snapshot records its reads, the result's lookups are recorded too.
@@ -31,21 +30,7 @@ func withUsers(own *function.Registry, c catalog.Snapshot) *function.Registry {
 	if c.Count(desc.ClassProc)+c.Count(desc.ClassOperator)+c.Count(desc.ClassCast) == 0 {
 		return own
 	}
-	return c.Memo(key{c.Level()}, func() any {
-		u := functions(own, c)
-		functions := own.With(u)
-		for o := range c.All(desc.ClassOperator) {
-			d := o.(*desc.Operator)
-			u.Operators = append(u.Operators, &function.Operator{OID: d.OID, Name: d.Name, Schema: d.Schema, Owner: d.Owner, Left: c.Type(d.Left), Right: c.Type(d.Right),
-				Result: c.Type(d.Result), Commutator: d.Commutator, Negator: d.Negator, Func: functions.Func(d.Func), Restrict: d.Restrict, Join: d.Join,
-				CanMerge: d.Merges, CanHash: d.Hashes})
-		}
-		for o := range c.All(desc.ClassCast) {
-			d := o.(*desc.Cast)
-			u.Casts = append(u.Casts, &types.Cast{OID: d.OID, Source: d.Source, Target: d.Target, Func: d.Func, Context: d.Context, Method: d.Method})
-		}
-		return own.With(u)
-	}).(*function.Registry)
+	return c.MemoLocal(key{}, func() any { return own.With(usersOf(own, c)) }).(*function.Registry)
 }
 
 // element is the type of each argument of a VARIADIC parameter.

@@ -50,7 +50,7 @@ func (s Provider) Table(oid types.OID) *stat.Table {
 		return nil
 	}
 	type key struct{ *desc.Statistics }
-	return s.catalog.Memo(key{stored}, func() any { return decodeStatistics(s.catalog, stored) }).(*stat.Table)
+	return s.catalog.MemoLocal(key{stored}, func() any { return decodeStatistics(s.catalog, stored) }).(*stat.Table)
 }
 
 // BytesPerRow is the assumed row size where only bytes are known.
