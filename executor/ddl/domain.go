@@ -114,9 +114,17 @@ func (x typeDDL) checkDomain(t *desc.Type, c *desc.Check) error {
 			return err
 		}
 	}
-	for o := range snapshot.All(desc.ClassRelation) {
-		r := o.(*desc.Relation)
-		if r.Kind != desc.Table && r.Kind != desc.MatView || r.OID < desc.FirstUser {
+	var users []types.OID
+	if err := x.alterations().eachColumnOfType(t.OID, func(r *desc.Relation, _ *desc.Column) error {
+		users = append(users, r.OID)
+		return nil
+	}); err != nil {
+		return err
+	}
+	slices.Sort(users)
+	for _, oid := range slices.Compact(users) {
+		r := snapshot.Relation(oid)
+		if r.Kind != desc.Table && r.Kind != desc.MatView {
 			continue
 		}
 		var columns []int

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
-	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/executor/table"
@@ -197,96 +196,6 @@ func (x foreignKeyDDL) checkKeyTypesComparable(f *desc.ForeignKey, r, target *de
 		if mixedArrays || f.Period && i == len(f.Columns)-1 && a != b || (f.Period || !system.Compares(to, from)) && !x.env.Bind("", snapshot, nil, false).Implicit(from, to) {
 			return pgerr.Newf(pgerr.DatatypeMismatch, "foreign key constraint \"%s\" cannot be implemented", f.Name).
 				WithDetail("Key columns \"%s\" and \"%s\" are of incompatible types: %s and %s.", own.Name, key.Name, x.typeName(from), x.typeName(to))
-		}
-	}
-	return nil
-}
-
-// addGuards extends a foreign key of the table from to each partition of the table that it references. It adds a guard
-// for each: a derived key that fires the referential actions when that partition's rows change.
-func (x foreignKeyDDL) addGuards(from, key types.OID) error {
-	return x.addNamedGuards(from, key, x.foreignKey(from, key).Name)
-}
-
-// addNamedGuards is addGuards with the name that the guards' names may be derived from.
-func (x foreignKeyDDL) addNamedGuards(from, key types.OID, name string) error {
-	f := x.foreignKey(from, key)
-	if f.Parent != 0 && !f.Guard { // a partition's copy of its parent's key needs no guards, since the parent has them
-		return nil
-	}
-	target := x.Writer.Snapshot().Relation(f.Target)
-	if target.Partition == nil {
-		return nil
-	}
-	for _, child := range partition.Of(x.Writer.Snapshot(), target).Order() {
-		exists := func(g desc.ForeignKey) bool { return g.Guard && g.Parent == key && g.Target == child }
-		if slices.ContainsFunc(x.Writer.Snapshot().Relation(from).ForeignKeys, exists) {
-			// The guard exists already: earlier releases kept a table's guards when it was attached as a partition.
-			continue
-		}
-		if err := x.lock(child, kv.ShareRowExclusive); err != nil {
-			return err
-		}
-		if err := x.guardPartition(from, f, child, name); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// guardPartition adds to the table from a guard for one partition of the table that f references. A guard is a derived
-// key that fires f's referential actions when that partition's rows change.
-func (x foreignKeyDDL) guardPartition(from types.OID, f *desc.ForeignKey, partition types.OID, name string) error {
-	snapshot := x.Writer.Snapshot()
-	if snapshot.Relation(f.Target).Partition == nil {
-		return nil
-	}
-	oid, err := x.Writer.NewOID(x.Context)
-	if err != nil {
-		return err
-	}
-	r, target, part := snapshot.Relation(from).Clone(), snapshot.Relation(f.Target), snapshot.Relation(partition).Clone()
-	g := *f
-	g.OID, g.Target, g.Parent, g.Guard, g.Keys, g.Index = oid, partition, f.OID, true, nil, 0
-	var columns []string
-	for i, n := range f.Columns {
-		columns = append(columns, r.Columns[n-1].Name)
-		k, _ := part.Column(target.Columns[f.Keys[i]-1].Name)
-		g.Keys = append(g.Keys, k)
-	}
-	g.Name = desc.ChooseName(r.Name, strings.Join(columns, "_"), "fkey", x.constraints().constraintTaken(r))
-	if x.levelHas(compat.DerivedForeignKeys) {
-		g.Name = x.derivedName(r, name)
-	}
-	for _, i := range part.Indexes {
-		if snapshot.Relation(i).Index.Parent == f.Index {
-			g.Index = i
-		}
-	}
-	r.ForeignKeys = append(r.ForeignKeys, g)
-	if err := x.Writer.Put(x.Context, r); err != nil {
-		return err
-	}
-	if err := x.changeRelation(partition, func(t *desc.Relation) { t.References = append(without(t.References, from), from) }); err != nil {
-		return err
-	}
-	return x.addNamedGuards(from, oid, name)
-}
-
-// addGuardsForPartition extends all foreign keys that reference a partitioned table to its new partition, by adding a
-// derived key for each (see desc.ForeignKey.Guard).
-func (x foreignKeyDDL) addGuardsForPartition(partition types.OID) error {
-	parent := x.Writer.Snapshot().Relation(x.Writer.Snapshot().Relation(partition).Parents[0])
-	for _, from := range parent.References {
-		if err := x.lock(from, kv.ShareRowExclusive); err != nil {
-			return err
-		}
-		for _, f := range x.Writer.Snapshot().Relation(from).ForeignKeys {
-			if f.Target == parent.OID && (f.Parent == 0 || f.Guard) {
-				if err := x.guardPartition(from, &f, partition, f.Name); err != nil {
-					return err
-				}
-			}
 		}
 	}
 	return nil
@@ -520,18 +429,19 @@ func (x foreignKeyDDL) removeForeignKey(table, oid types.OID) error {
 		}
 	}
 	r := x.Writer.Snapshot().Relation(table).Clone()
-	gone, targets := []types.OID{oid}, []types.OID(nil)
-	for i := 0; i < len(gone); i++ {
-		for _, f := range r.ForeignKeys {
-			if f.Guard && f.Parent == gone[i] {
-				gone = append(gone, f.OID)
-			}
-			if f.OID == gone[i] {
-				targets = append(targets, f.Target)
+	gone, targets, remaining := map[types.OID]bool{}, []types.OID(nil), map[types.OID]bool{}
+	for found := -1; found < len(gone); {
+		found = len(gone)
+		for i := range r.ForeignKeys {
+			if f := &r.ForeignKeys[i]; !gone[f.OID] && (f.OID == oid || f.Guard && gone[f.Parent]) {
+				gone[f.OID], targets = true, append(targets, f.Target)
 			}
 		}
 	}
-	r.ForeignKeys = slices.DeleteFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return slices.Contains(gone, f.OID) })
+	r.ForeignKeys = slices.DeleteFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return gone[f.OID] })
+	for i := range r.ForeignKeys {
+		remaining[r.ForeignKeys[i].Target] = true
+	}
 	if err := x.Writer.Put(x.Context, r); err != nil {
 		return err
 	}
@@ -539,7 +449,7 @@ func (x foreignKeyDDL) removeForeignKey(table, oid types.OID) error {
 		if err := x.lock(target, kv.AccessExclusive); err != nil {
 			return err
 		}
-		if slices.ContainsFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return f.Target == target }) || x.Writer.Snapshot().Relation(target) == nil {
+		if remaining[target] || x.Writer.Snapshot().Relation(target) == nil {
 			continue
 		}
 		if err := x.changeRelation(target, func(t *desc.Relation) { t.References = without(t.References, table) }); err != nil {

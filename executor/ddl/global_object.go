@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/internal/compat"
@@ -127,10 +128,10 @@ func (x objectDDL) setServerOwner(s *desc.ForeignServer, to types.OID) error {
 }
 
 // globalObjects returns all objects of the kinds in globalObjectKinds, such as publications and foreign servers.
-func (x objectDDL) globalObjects() []desc.PlainObject {
+func globalObjects(c catalog.Snapshot) []desc.PlainObject {
 	var list []desc.PlainObject
 	for class := range globalObjectKinds {
-		for o := range x.Writer.Snapshot().All(class) {
+		for o := range c.All(class) {
 			list = append(list, o.(desc.PlainObject))
 		}
 	}

@@ -3,6 +3,7 @@ package ddl
 import (
 	"slices"
 
+	"datapunk/catalog"
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
@@ -127,11 +128,11 @@ func classOf(o desc.Object) (what string, f *desc.OperatorFamily) {
 	return "operator family", o.(*desc.OperatorFamily)
 }
 
-// classes returns all user-defined operator classes and families.
-func (x operatorDDL) classes() []desc.Object {
+// operatorClasses returns all user-defined operator classes and families.
+func operatorClasses(c catalog.Snapshot) []desc.Object {
 	var list []desc.Object
 	for _, class := range []types.OID{desc.ClassOpFamily, desc.ClassOpClass} {
-		for o := range x.Writer.Snapshot().All(class) {
+		for o := range c.All(class) {
 			list = append(list, o)
 		}
 	}

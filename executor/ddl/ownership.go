@@ -35,7 +35,7 @@ func (x ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 			here = append(here, use{oid, "privileges for " + what})
 		}
 	}
-	snapshot := x.Writer.Snapshot()
+	snapshot := mentioning(x.Writer.Snapshot(), role)
 	for o := range snapshot.All(desc.ClassDatabase) {
 		d := o.(*desc.Database)
 		mine(d.OID, "database "+d.Name, d.Owner, d.Grants)
@@ -63,7 +63,7 @@ func (x ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 			}
 		}
 		for n := range r.Numbers() {
-			if r.Owner != role {
+			if r.Owner != role && r.ColumnGrants(n) != nil {
 				mine(r.OID, "column "+r.ColumnName(n)+" of "+relationKindNames[r.Kind]+" "+x.relationName(r), 0, r.ColumnGrants(n))
 			}
 		}
@@ -80,14 +80,14 @@ func (x ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 		op := o.(*desc.Operator)
 		mine(op.OID, "operator "+x.operatorName(op), op.Owner, nil)
 	}
-	for _, o := range x.operators().classes() {
+	for _, o := range operatorClasses(snapshot) {
 		_, f := classOf(o)
 		mine(f.OID, x.className(o), f.Owner, nil)
 	}
-	for _, o := range x.objects().schemaObjects() {
+	for _, o := range schemaObjects(snapshot) {
 		mine(o.Place().OID, x.describe(dropTarget{id: o.ID()}), o.Place().Owner, nil)
 	}
-	for _, o := range x.objects().globalObjects() {
+	for _, o := range globalObjects(snapshot) {
 		p := o.Common()
 		mine(p.OID, globalObjectKinds[o.ID().Class]+" "+p.Name, p.Owner, p.Grants)
 	}
@@ -121,7 +121,7 @@ func (x ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 	}
 	slices.SortStableFunc(here, func(a, b use) int { return cmp.Compare(a.oid, b.oid) })
 	uses := sliceutil.Map(here, func(u use) string { return u.text })
-	objects, err := x.ownedObjects(snapshot, role)
+	objects, err := x.ownedObjects(snapshot.Snapshot, role)
 	if err != nil {
 		return nil, err
 	}
@@ -131,7 +131,7 @@ func (x ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 		unrelated[d.OID] = !slices.Contains(m.Roles, role) && (x.Objects == nil || !m.HasExtension(x.Objects.HasKinds))
 		return false
 	})
-	for o := range snapshot.All(desc.ClassDatabase) {
+	for o := range snapshot.Snapshot.All(desc.ClassDatabase) {
 		d, n := o.(*desc.Database), 0
 		if d.OID == x.Database {
 			continue
@@ -166,9 +166,9 @@ func (x ownerDDL) countInDatabase(database, role types.OID) (int, error) {
 	}
 	objects, err := x.ownedObjects(other, role)
 	n := len(objects)
-	for o := range other.LocalObjects() {
+	for _, o := range other.Mentioning(role) {
 		for named := range desc.RolesOf(o) {
-			if named == role {
+			if named == role && !store.Shared(o.ID().Class) {
 				n++
 			}
 		}
@@ -189,7 +189,7 @@ func (x ownerDDL) reassignOwned(u *logical.ReassignOwned) error {
 	if slices.Contains(u.Roles, desc.Superuser) {
 		return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot reassign ownership of objects owned by role %s because they are required by the database system", x.Writer.Snapshot().Role(desc.Superuser).Name)
 	}
-	snapshot := x.Writer.Snapshot()
+	snapshot := mentioning(x.Writer.Snapshot(), u.Roles...)
 	for o := range snapshot.All(desc.ClassRelation) {
 		if r := o.(*desc.Relation); slices.Contains(u.Roles, r.Owner) {
 			if err := x.maySetRole(u.To); err != nil {
@@ -242,7 +242,7 @@ func (x ownerDDL) reassignOwned(u *logical.ReassignOwned) error {
 
 // dropOwned runs DROP OWNED.
 func (x ownerDDL) dropOwned(u *logical.DropOwned) error {
-	snapshot := x.Writer.Snapshot()
+	snapshot := mentioning(x.Writer.Snapshot(), u.Roles...)
 	for _, oid := range u.Roles {
 		if err := x.mayActFor(oid, "drop", "owned by"); err != nil {
 			return err
@@ -285,7 +285,7 @@ func (x ownerDDL) dropOwned(u *logical.DropOwned) error {
 
 // dropOwnedBy revokes a role's privileges, and returns the objects that it owns.
 func (x ownerDDL) dropOwnedBy(role types.OID) (drop []desc.ID, err error) {
-	snapshot := x.Writer.Snapshot()
+	snapshot := mentioning(x.Writer.Snapshot(), role)
 	named := func(list []desc.Grant) bool {
 		return slices.ContainsFunc(list, func(g desc.Grant) bool { return g.Grantee == role || g.Grantor == role })
 	}
@@ -324,10 +324,10 @@ func (x ownerDDL) dropOwnedBy(role types.OID) (drop []desc.ID, err error) {
 	for o := range snapshot.All(desc.ClassOperator) {
 		each(o.ID(), 0, o.(*desc.Operator).Owner, nil)
 	}
-	for _, o := range x.objects().schemaObjects() {
+	for _, o := range schemaObjects(snapshot) {
 		each(o.ID(), 0, o.Place().Owner, nil)
 	}
-	for _, o := range x.objects().globalObjects() {
+	for _, o := range globalObjects(snapshot) {
 		if o.ID().Class != desc.ClassTablespace || o.Common().Owner != role {
 			// tablespaces, like databases, are not dropped
 			each(o.ID(), privilege.Plain(o).Class, o.Common().Owner, o.Common().Grants)
@@ -339,7 +339,7 @@ func (x ownerDDL) dropOwnedBy(role types.OID) (drop []desc.ID, err error) {
 	for o := range snapshot.All(desc.ClassParameter) {
 		each(o.ID(), 'p', desc.Superuser, o.(*desc.Parameter).Grants)
 	}
-	for _, o := range x.operators().classes() {
+	for _, o := range operatorClasses(snapshot) {
 		_, f := classOf(o)
 		each(o.ID(), 0, f.Owner, nil)
 	}

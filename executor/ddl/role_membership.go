@@ -2,6 +2,7 @@ package ddl
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"datapunk/catalog/desc"
@@ -24,7 +25,7 @@ type roleGrants []roleGrant
 
 // grantsOf returns the memberships in a role.
 func (x roleDDL) grantsOf(role types.OID) (list roleGrants) {
-	for o := range x.Writer.Snapshot().All(desc.ClassRole) {
+	for _, o := range x.Writer.Snapshot().Mentioning(role, desc.ClassRole) {
 		for _, m := range o.(*desc.Role).MemberOf {
 			if m.Role == role {
 				list = append(list, roleGrant{o.ID().OID, m})
@@ -62,14 +63,15 @@ func (x roleDDL) storeGrants(role types.OID, list roleGrants) error {
 		slices.SortStableFunc(all, func(a, b desc.Membership) int { return cmp.Compare(a.Role, b.Role) })
 		return all
 	}
-	for o := range x.Writer.Snapshot().All(desc.ClassRole) {
-		old := o.(*desc.Role)
-		if byMember[old.OID] == nil && !slices.ContainsFunc(old.MemberOf, inRole) {
-			continue
-		}
+	snapshot, members := x.Writer.Snapshot(), slices.Collect(maps.Keys(byMember))
+	for _, g := range x.grantsOf(role) {
+		members = append(members, g.member)
+	}
+	slices.Sort(members)
+	for _, member := range slices.Compact(members) {
 		// Read it again: it may have changed while an earlier Put waited for a lock.
-		now := x.Writer.Snapshot().Role(old.OID)
-		if now == nil || slices.Equal(replaced(old), old.MemberOf) {
+		old, now := snapshot.Role(member), x.Writer.Snapshot().Role(member)
+		if old == nil || now == nil || slices.Equal(replaced(old), old.MemberOf) {
 			continue
 		}
 		c := *now
@@ -231,7 +233,7 @@ func (x roleDDL) removeMembers(role *desc.Role, grantor types.OID, u *logical.Gr
 
 // grantsBy returns the memberships that depend on a grantor.
 func (x roleDDL) grantsBy(grantor types.OID) (list []roleGrant) {
-	for o := range x.Writer.Snapshot().All(desc.ClassRole) {
+	for _, o := range x.Writer.Snapshot().Mentioning(grantor, desc.ClassRole) {
 		for _, m := range o.(*desc.Role).MemberOf {
 			if m.Authority() == grantor {
 				list = append(list, roleGrant{o.ID().OID, m})

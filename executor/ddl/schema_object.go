@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
@@ -96,10 +97,10 @@ func (x objectDDL) alterSchemaObject(u *logical.AlterPlaced) error {
 }
 
 // schemaObjects returns all objects of the kinds in schemaObjectKinds, such as collations and statistics objects.
-func (x objectDDL) schemaObjects() []desc.PlacedObject {
+func schemaObjects(c catalog.Snapshot) []desc.PlacedObject {
 	var list []desc.PlacedObject
 	for class := range schemaObjectKinds {
-		for o := range x.Writer.Snapshot().All(class) {
+		for o := range c.All(class) {
 			list = append(list, o.(desc.PlacedObject))
 		}
 	}

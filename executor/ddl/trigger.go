@@ -305,10 +305,16 @@ func (x triggerDDL) enableTriggers(r *desc.Relation, a *logical.EnableTriggers) 
 	return nil
 }
 
-// enableKeys enables or disables the internal foreign key triggers of a table and its partitions.
+// enableKeys enables or disables the internal triggers of a table and its partitions: those of foreign and deferrable keys.
 func (x triggerDDL) enableKeys(r *desc.Relation, a *logical.EnableTriggers) error {
-	if err := x.changeRelation(r.OID, func(r *desc.Relation) { r.NoTriggers, r.KeyTriggers = a.Enabled == 'D', nil }); err != nil || a.Only || r.Partition == nil {
-		return err
+	hasTriggers := len(r.ForeignKeys)+len(r.References) > 0 || slices.ContainsFunc(r.Uniques, func(u desc.Unique) bool { return u.Deferrable })
+	if disabled := a.Enabled == 'D' && hasTriggers; disabled != r.NoTriggers || r.KeyTriggers != nil {
+		if err := x.changeRelation(r.OID, func(r *desc.Relation) { r.NoTriggers, r.KeyTriggers = disabled, nil }); err != nil {
+			return err
+		}
+	}
+	if a.Only || r.Partition == nil {
+		return nil
 	}
 	for _, oid := range r.Children {
 		if err := x.lock(oid, kv.ShareRowExclusive); err != nil {

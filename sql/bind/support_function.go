@@ -20,11 +20,13 @@ func (rs *overloadResolver) LookupSupportFunction(parts []string, args []*types.
 		}
 		all = rs.Functions.NamedIn(schema, name)
 	}
-	var list []candidate
-	for i, f := range all {
+	for _, f := range all {
 		if f.Kind == function.Scalar && !f.ReturnsSet && slices.Equal(f.Args, args) {
 			return f, f.Return, rs.CheckExecute(f)
 		}
+	}
+	var list []candidate
+	for i, f := range all {
 		if len(f.Args) == len(args) && f.Kind == function.Scalar {
 			list = append(list, candidate{args: f.Args, index: i})
 		}

@@ -73,12 +73,11 @@ func (b *Binder) like(t *logical.CreateTable, n *pg.TableLikeClause, inherited [
 		moved[int16(i+1)] = int16(next)
 	}
 	merged := 0
-	comments := map[desc.ID]string{}
-	if n.Options&likeComments != 0 {
-		for o := range b.Catalog.All(desc.ClassComment) {
-			c := o.(*desc.Comment)
-			comments[c.On] = c.Text
+	comments := func(on desc.ID) string {
+		if c := b.Catalog.Comment(on); c != nil && n.Options&likeComments != 0 {
+			return c.Text
 		}
+		return ""
 	}
 	for i := range rel.Columns {
 		old := &rel.Columns[i]
@@ -111,7 +110,7 @@ func (b *Binder) like(t *logical.CreateTable, n *pg.TableLikeClause, inherited [
 		if n.Options&likeCompression != 0 {
 			c.Compression = old.Compression
 		}
-		if text, ok := comments[desc.ID{Class: desc.ClassRelation, OID: rel.OID, Sub: int16(i + 1)}]; ok {
+		if text := comments(desc.ID{Class: desc.ClassRelation, OID: rel.OID, Sub: int16(i + 1)}); text != "" {
 			maputil.Put(&t.Comments, int(moved[int16(i+1)])-1, text)
 		}
 		if at >= 0 {
@@ -137,7 +136,7 @@ func (b *Binder) like(t *logical.CreateTable, n *pg.TableLikeClause, inherited [
 	if n.Options&likeConstraints != 0 {
 		for _, k := range rel.Checks {
 			c := logical.Constraint{Kind: 'c', Name: k.Name, NoInherit: k.NoInherit, NotEnforced: k.NotEnforced, Expr: RemapExpr(k.Expr, moved)}
-			c.Mentions, c.Comment = RemapColumns(k.Columns, moved), comments[desc.ID{Class: desc.ClassConstraint, OID: k.OID}]
+			c.Mentions, c.Comment = RemapColumns(k.Columns, moved), comments(desc.ID{Class: desc.ClassConstraint, OID: k.OID})
 			t.Constraints = append(t.Constraints, c)
 		}
 	}
@@ -151,7 +150,7 @@ func (b *Binder) like(t *logical.CreateTable, n *pg.TableLikeClause, inherited [
 }
 
 // likeStatistics copies the statistics objects of a relation, the oldest first. The copies get names of their own.
-func (b *Binder) likeStatistics(t *logical.CreateTable, rel *desc.Relation, moved map[int16]int16, comments map[desc.ID]string) {
+func (b *Binder) likeStatistics(t *logical.CreateTable, rel *desc.Relation, moved map[int16]int16, comments func(desc.ID) string) {
 	var objects []*desc.StatisticsObject
 	for found := range b.Catalog.All(desc.ClassStatisticsObject) {
 		if o := found.(*desc.StatisticsObject); o.Relation == rel.OID && !statisticsUseDropped(rel, o) {
@@ -165,15 +164,15 @@ func (b *Binder) likeStatistics(t *logical.CreateTable, rel *desc.Relation, move
 		for i := range o.Exprs {
 			o.Exprs[i].Expr = RemapExpr(o.Exprs[i].Expr, moved)
 		}
-		t.Statistics = append(t.Statistics, logical.CreateStatistics{Object: o, Comment: comments[old.ID()]})
+		t.Statistics = append(t.Statistics, logical.CreateStatistics{Object: o, Comment: comments(old.ID())})
 	}
 }
 
-func (b *Binder) likeIndexes(t *logical.CreateTable, rel *desc.Relation, moved map[int16]int16, comments map[desc.ID]string) {
+func (b *Binder) likeIndexes(t *logical.CreateTable, rel *desc.Relation, moved map[int16]int16, comments func(desc.ID) string) {
 	constraint := map[string]bool{}
 	for _, u := range rel.Uniques {
 		constraint[u.Name] = true
-		comment := comments[desc.ID{Class: desc.ClassRelation, OID: u.Index}]
+		comment := comments(desc.ID{Class: desc.ClassRelation, OID: u.Index})
 		if u.Operators != nil {
 			index := b.Catalog.Relation(u.Index)
 			def := likeIndex(index.Index, moved)
@@ -206,7 +205,7 @@ func (b *Binder) likeIndexes(t *logical.CreateTable, rel *desc.Relation, moved m
 		if x == nil || constraint[x.Name] {
 			continue
 		}
-		t.Indexes = append(t.Indexes, logical.CreateIndex{Def: likeIndex(x.Index, moved), Options: x.Options, Space: x.Space, Comment: comments[x.ID()]})
+		t.Indexes = append(t.Indexes, logical.CreateIndex{Def: likeIndex(x.Index, moved), Options: x.Options, Space: x.Space, Comment: comments(x.ID())})
 	}
 }
 
