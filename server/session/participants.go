@@ -32,7 +32,7 @@ func init() { // not an initializer, since the callbacks refer back to the list
 			rollbackTo: func(s *Session, sp *savepoint) { s.checks.RollbackTo(sp.checks) },
 		},
 		{ // ON COMMIT of temporary tables.
-			preCommit: func(s *Session, ctx context.Context) error { return s.temp.PreCommit(ctx) },
+			preCommit: func(s *Session, ctx context.Context) error { return s.temp.PreCommit(ctx, s.counts) },
 		},
 		{ // Extensions check the final catalog.
 			preCommit: func(s *Session, _ context.Context) error { return s.extensions().states.Validate() },

@@ -4,7 +4,6 @@ package tempschema
 
 import (
 	"context"
-	"slices"
 	"strconv"
 
 	"datapunk/catalog"
@@ -12,7 +11,9 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/executor/ddl"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
+	"datapunk/server/monitor/tablestats"
 	"datapunk/sql/logical"
 	"datapunk/sql/stmtenv"
 	"datapunk/types"
@@ -75,9 +76,13 @@ func (t *Schema) Create(ctx context.Context) (types.OID, error) {
 	return t.oid, w.Put(ctx, &desc.Schema{OID: t.oid, Name: Prefix + strconv.Itoa(int(t.env.PID)), Owner: desc.Superuser, Temp: true})
 }
 
-// PreCommit runs the ON COMMIT actions.
-func (t *Schema) PreCommit(ctx context.Context) error {
+// PreCommit runs the ON COMMIT actions. written has an entry for each storage whose rows the transaction has changed.
+func (t *Schema) PreCommit(ctx context.Context, written []tablestats.Delta) error {
 	if t.oid == 0 {
+		return nil
+	}
+	redefined := t.env.CatalogChanges != nil && t.env.CatalogChanges.Touches(t.oid)
+	if !redefined && len(written) == 0 {
 		return nil
 	}
 	snapshot, err := t.env.Catalog()
@@ -86,13 +91,20 @@ func (t *Schema) PreCommit(ctx context.Context) error {
 	}
 	var drop []desc.ID
 	var empty []types.OID
-	for _, id := range snapshot.Dependents(desc.ID{Class: desc.ClassSchema, OID: t.oid}) {
-		if r := snapshot.Relation(id.OID); id.Class == desc.ClassRelation && r != nil {
-			switch r.OnCommit {
-			case 'D':
+	if redefined {
+		for _, id := range snapshot.Dependents(desc.ID{Class: desc.ClassSchema, OID: t.oid}) {
+			switch r := snapshot.Relation(id.OID); {
+			case id.Class != desc.ClassRelation || r == nil:
+			case r.OnCommit == 'D':
 				drop = append(drop, r.ID())
-			case 'd':
+			case r.OnCommit == 'd':
 				empty = append(empty, r.OID)
+			}
+		}
+	} else { // the other tables have been empty since the last commit
+		for _, delta := range written {
+			if r := snapshot.RelationByStorage(delta.Storage); r != nil && r.Schema == t.oid && r.OnCommit == 'd' {
+				empty = sliceutil.AppendUnique(empty, r.OID)
 			}
 		}
 	}
@@ -114,7 +126,7 @@ func (t *Schema) PreCommit(ctx context.Context) error {
 		if w.Snapshot().Relation(oid) == nil {
 			continue // dropped with its parent
 		}
-		if err := checkTruncatable(w.Snapshot(), oid, empty); err != nil {
+		if err := checkTruncatable(w.Snapshot(), oid); err != nil {
 			return err
 		}
 		if err := x.TruncateStorage(oid); err != nil {
@@ -165,10 +177,10 @@ func (t *Schema) UsedByTxn(locker kv.SessionID) (bool, error) {
 }
 
 // checkTruncatable rejects ON COMMIT DELETE ROWS for a table that is referenced by one that keeps its rows.
-func checkTruncatable(snapshot catalog.Snapshot, table types.OID, all []types.OID) error {
+func checkTruncatable(snapshot catalog.Snapshot, table types.OID) error {
 	r := snapshot.Relation(table)
 	for _, oid := range r.References {
-		if child := snapshot.Relation(oid); child != nil && !slices.Contains(all, child.OID) {
+		if child := snapshot.Relation(oid); child != nil && child.OnCommit != 'd' {
 			return pgerr.New(pgerr.FeatureNotSupported, "unsupported ON COMMIT and foreign key combination").
 				WithDetail("Table \"%s\" references \"%s\", but they do not have the same ON COMMIT setting.", child.Name, r.Name)
 		}
