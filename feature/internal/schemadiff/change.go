@@ -15,7 +15,7 @@ type Change struct {
 	// Object is the main object that has changed, and Owner its owner, or 0.
 	Object string
 	Owner  types.OID
-	// Before and After are the scripts of the changed objects.
+	// Before and After are the scripts of the changed objects. For a large table they may have only its changed parts.
 	Before, After string
 	// Undo restores the definitions. It is empty if that takes a secret.
 	Undo string
@@ -43,11 +43,15 @@ func Affected(c *ext.DDLCommand) (scope []desc.ID, permanent bool) {
 
 // Describe compares some descriptors before and after a statement. Its cost depends on them and their dependents, not on the catalog.
 func Describe(s ext.Session, c *ext.DDLCommand, scope []desc.ID) (change Change, err error) {
-	source, inScope := reader{session: s, redact: true}, map[desc.ID]bool{}
+	scope, omitted := narrow(c, scope)
+	if len(scope) == 0 {
+		return change, nil
+	}
+	source, inScope := reader{session: s, redact: true, omitted: omitted}, map[desc.ID]bool{}
 	for _, id := range scope {
 		inScope[id] = true
 	}
-	for first := true; ; first = false {
+	for first := true; ; {
 		before, err := source.read(c.Before, scope)
 		if err != nil {
 			return change, err
@@ -56,12 +60,20 @@ func Describe(s ext.Session, c *ext.DDLCommand, scope []desc.ID) (change Change,
 		if err != nil {
 			return change, err
 		}
-		if first {
-			change = summarize(before, after)
+		var summary Change
+		if first { // before the plan, which adjusts some attributes
+			summary = summarize(before, after)
 		}
 		undo, err := compare(after, before, true)
 		if err != nil {
 			return change, err
+		}
+		if source.omitted.tables != nil && !source.omitted.suffices(before, after, undo) {
+			source.omitted = partSet{}
+			continue
+		}
+		if first {
+			change, first = summary, false
 		}
 		size := len(scope)
 		for _, id := range undo.dependentsOfRebuilt() {
@@ -82,7 +94,7 @@ func Describe(s ext.Session, c *ext.DDLCommand, scope []desc.ID) (change Change,
 func (p *planner) dependentsOfRebuilt() (ids []desc.ID) {
 	c := p.from.catalog
 	for _, o := range p.from.objects {
-		if !p.retyped[o] && (!p.dropped[o] || p.to.byKey[p.originalLabel(o)] == nil) {
+		if !p.rebuilt(o) {
 			continue
 		}
 		ids = append(ids, c.Dependents(o.source.ID())...)
@@ -96,6 +108,11 @@ func (p *planner) dependentsOfRebuilt() (ids []desc.ID) {
 	return ids
 }
 
+// rebuilt reports whether the plan changes the type of an old object, or drops it and creates it again.
+func (p *planner) rebuilt(o *object) bool {
+	return p.retyped[o] || p.dropped[o] && p.to.byKey[p.originalLabel(o)] != nil
+}
+
 // summarize finds the descriptors whose objects differ, and the main one among them.
 func summarize(before, after *model) (change Change) {
 	differs := map[desc.ID]bool{}
@@ -103,8 +120,7 @@ func summarize(before, after *model) (change Change) {
 	best := 0
 	for _, pair := range [][2]*model{{after, before}, {before, after}} {
 		for _, o := range pair[0].objects {
-			other := pair[1].byID[o.id]
-			if other != nil && other.key == o.key && other.fingerprint() == o.fingerprint() {
+			if pair[1].hasEqual(o) {
 				continue
 			}
 			id := o.source.ID()
@@ -117,7 +133,7 @@ func summarize(before, after *model) (change Change) {
 	if main != nil {
 		change.Object, change.Owner = main.label, main.owner
 	}
-	change.Before, change.After = mask(before.only(differs).script("")), mask(after.only(differs).script(""))
+	change.Before, change.After = mask(before.changedScript(differs, after)), mask(after.changedScript(differs, before))
 	return change
 }
 
@@ -134,7 +150,16 @@ func prominence(o *object) int {
 	return 1
 }
 
-// only returns a copy of the model with the objects of some descriptors.
-func (m *model) only(descriptors map[desc.ID]bool) *model {
-	return m.filtered(func(o *object) bool { return descriptors[o.source.ID()] })
+// hasEqual reports whether the model has an object of another model, unchanged.
+func (m *model) hasEqual(o *object) bool {
+	own := m.byID[o.id]
+	return own != nil && own.key == o.key && own.fingerprint() == o.fingerprint()
+}
+
+// changedScript returns the script of some descriptors. Of a table with omitted parts it creates only those that differ from
+// another model.
+func (m *model) changedScript(descriptors map[desc.ID]bool, other *model) string {
+	to := m.filtered(func(o *object) bool { return descriptors[o.source.ID()] })
+	from := to.filtered(func(o *object) bool { return m.omitted.tables[o.source.ID()] && other.hasEqual(o) })
+	return to.scriptFrom(from)
 }

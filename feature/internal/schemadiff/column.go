@@ -25,7 +25,7 @@ type column struct {
 // columns adds the columns of a relation, and returns their definitions for its create statement.
 func (m *model) columns(r *desc.Relation, of *object) (definitions []string) {
 	for i := range r.Columns {
-		if c := &r.Columns[i]; !c.Dropped {
+		if c := &r.Columns[i]; !c.Dropped && !m.omitted.has(columnID(r.OID, int16(i+1))) {
 			if o, definition := m.column(r, int16(i+1), of); o.inlined && !o.column.derived && (r.Bound != nil || !c.Foreign) {
 				definitions = append(definitions, definition)
 			}

@@ -27,6 +27,8 @@ type reader struct {
 	redact bool
 	// namesOnly skips the printing of expressions and queries.
 	namesOnly bool
+	// omitted are the parts of tables to leave out (narrow.go).
+	omitted partSet
 }
 
 // model is the objects of some descriptors of a snapshot.

@@ -136,10 +136,10 @@ func Join(steps []Step) string {
 
 // script returns the statements that create a model's objects, or only those of a label.
 func (m *model) script(label string) string {
-	p := newPlanner(&model{}, m)
-	if label != "" {
-		p.from = m.filtered(func(o *object) bool { return o.label != label })
-	}
-	steps := sliceutil.Filter(p.plan().steps(), func(step Step) bool { return step.Object != "" })
-	return Join(steps)
+	return m.scriptFrom(m.filtered(func(o *object) bool { return label != "" && o.label != label }))
+}
+
+// scriptFrom returns the statements that create the objects that a subset of the model lacks.
+func (m *model) scriptFrom(subset *model) string {
+	return Join(sliceutil.Filter(newPlanner(subset, m).plan().steps(), func(step Step) bool { return step.Object != "" }))
 }

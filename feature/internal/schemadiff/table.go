@@ -216,10 +216,15 @@ func (m *model) rules(r *desc.Relation) {
 	}
 }
 
+func policyID(oid types.OID) desc.ID { return desc.ID{Class: desc.ClassPolicy, OID: oid} }
+
 func (m *model) policies(r *desc.Relation) {
 	commands := map[byte]string{'r': "SELECT", 'a': "INSERT", 'w': "UPDATE", 'd': "DELETE", '*': "ALL"}
 	for _, p := range r.Policies {
-		o := m.addOnTable(desc.ID{Class: desc.ClassPolicy, OID: p.OID}, "POLICY", p.Name, r.OID, triggerRank)
+		if m.omitted.has(policyID(p.OID)) {
+			continue
+		}
+		o := m.addOnTable(policyID(p.OID), "POLICY", p.Name, r.OID, triggerRank)
 		o.needs = needed(p.Depends)
 		o.create = "CREATE " + o.target + textutil.When(p.Restrictive, " AS RESTRICTIVE") + " FOR " + commands[p.Command] + " TO " +
 			cmp.Or(list(sliceutil.Map(p.Roles, m.roleName)...), "PUBLIC")
