@@ -25,8 +25,14 @@ func addAttributes(r *Rows, s *Source, c *desc.Relation) {
 		addIndexAttributes(r, s, c)
 		return
 	}
-	for i := range c.Columns {
-		addAttribute(r, s, c.OID, int16(i+1), withSharedIdentity(s, c, int16(i+1)))
+	name, byName := s.key("attname")
+	for i, end := s.columnRange(c, "attnum"); i < end; i++ {
+		if !byName || c.Columns[i].Name == name.Text {
+			addAttribute(r, s, c.OID, int16(i+1), withSharedIdentity(s, c, int16(i+1)))
+		}
+	}
+	if number, _ := s.key("attnum"); number.Number > 0 {
+		return
 	}
 	switch c.Kind {
 	case desc.Table, desc.SequenceKind, desc.MatView, desc.ForeignTable:
@@ -35,6 +41,18 @@ func addAttributes(r *Rows, s *Source, c *desc.Relation) {
 				true, false, false, 0, 0, false, true, 0, 0, aclOf(s, c.ColumnGrants(x.number)), nil, nil, nil, nil)
 		}
 	}
+}
+
+// columnRange returns the positions of a relation's columns that the current lookup can match. column holds their numbers.
+func (s *Source) columnRange(c *desc.Relation, column string) (first, end int) {
+	key, restricted := s.key(column)
+	switch {
+	case !restricted:
+		return 0, len(c.Columns)
+	case key.Number < 1 || key.Number > int64(len(c.Columns)):
+		return 0, 0
+	}
+	return int(key.Number) - 1, int(key.Number)
 }
 
 func addAttribute(r *Rows, s *Source, relation types.OID, number int16, c *desc.Column) {

@@ -75,8 +75,8 @@ func classes() Table {
 	}
 	t.Find["relname"] = func(r *Rows, s *Source, key Key) {
 		findToast(r, s, key.Text)
-		for o := range s.All(desc.ClassSchema) {
-			if rel := s.RelationNamed(o.ID().OID, key.Text); rel != nil {
+		for schema := range s.Schemas("relnamespace") {
+			if rel := s.RelationNamed(schema, key.Text); rel != nil {
 				addClass(r, s, rel)
 			}
 		}
@@ -168,7 +168,7 @@ func aclOf(s *Source, grants []desc.Grant) any {
 }
 
 // ACL is a list of grants as the catalogs show it.
-func ACL(s catalog.Snapshot, grants []desc.Grant) any { return aclOf(&Source{s}, grants) }
+func ACL(s catalog.Snapshot, grants []desc.Grant) any { return aclOf(&Source{Snapshot: s}, grants) }
 
 func (s *Source) roleName(oid types.OID) string {
 	if role := s.Role(oid); role != nil {
@@ -253,7 +253,7 @@ func sequences() Table {
 
 // rewrites is pg_rewrite: the rule of each view, and the rules of users.
 func rewrites() Table {
-	return relations("pg_rewrite", "ev_class", func(r *Rows, _ *Source, c *desc.Relation) {
+	return parts("pg_rewrite", "ev_class", func(r *Rows, _ *Source, c *desc.Relation) {
 		if c.View != nil {
 			r.Add(c.View.RuleOID, "_RETURN", c.OID, byte('1'), byte('O'), true, "<>", viewTree(c))
 		}
@@ -265,7 +265,7 @@ func rewrites() Table {
 
 // policies is pg_policy.
 func policies() Table {
-	return relations("pg_policy", "polrelid", func(r *Rows, _ *Source, c *desc.Relation) {
+	return parts("pg_policy", "polrelid", func(r *Rows, _ *Source, c *desc.Relation) {
 		for _, p := range c.Policies {
 			r.Add(p.OID, p.Name, c.OID, p.Command, !p.Restrictive, p.Roles, orNull(p.Using), orNull(p.Check))
 		}
@@ -274,8 +274,8 @@ func policies() Table {
 
 // attrdefs is pg_attrdef.
 func attrdefs() Table {
-	return relations("pg_attrdef", "adrelid", func(r *Rows, _ *Source, c *desc.Relation) {
-		for i := range c.Columns {
+	return parts("pg_attrdef", "adrelid", func(r *Rows, s *Source, c *desc.Relation) {
+		for i, end := s.columnRange(c, "adnum"); i < end; i++ {
 			if d := &c.Columns[i]; d.Default != "" && !d.Dropped {
 				r.Add(d.DefaultOID, c.OID, i+1, d.Default)
 			}

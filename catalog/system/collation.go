@@ -3,6 +3,7 @@ package system
 import (
 	"cmp"
 	"strings"
+	"sync"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -14,23 +15,49 @@ import (
 
 // collations is pg_collation. Every level lists the newer collations, because pg_dump omits a COLLATE clause that it cannot resolve.
 func collations() Table {
-	return Table{Name: "pg_collation", Fill: func(r *Rows, s *Source) {
-		for o := range s.All(desc.ClassCollation) {
-			addCollation(r, s, *o.(*desc.Collation))
-		}
-		text := func(field string) string { return strings.TrimPrefix(field, `\N`) }
+	t := objects("pg_collation", desc.ClassCollation, "oid", func(r *Rows, s *Source, c *desc.Collation) { addCollation(r, s, *c) })
+	fill, find := t.Fill, t.Find["oid"]
+	t.Fill = func(r *Rows, s *Source) {
+		fill(r, s)
 		for _, p := range collate.Set(catalog.DefaultCollation(s)).All() {
-			c := desc.Collation{Provider: p.Provider, Encoding: p.Encoding, Collate: text(p.Collate), Ctype: text(p.Ctype), Locale: text(p.ICULocale)}
-			c.OID, c.Name, c.Schema, c.Owner = types.OID(p.OID), p.Name, types.PgCatalog, desc.Superuser
-			if c.Name == "ucs_basic" {
-				c.Provider, c.Locale, c.Collate, c.Ctype = 'b', collate.ASCIIOnly, "", ""
-			}
-			if c.Version = collate.VersionOf(p.OID); c.Provider == 'b' {
-				c.Version = collate.BuiltinVersion
-			}
-			addCollation(r, s, c)
+			addPredefinedCollation(r, s, p)
 		}
-	}}
+	}
+	t.Find["oid"] = func(r *Rows, s *Source, key Key) {
+		find(r, s, key)
+		if p := collationsByOID(collate.Set(catalog.DefaultCollation(s)))[key.OID()]; p != nil {
+			addPredefinedCollation(r, s, p)
+		}
+	}
+	return t
+}
+
+// collationSets caches the results of collationsByOID.
+var collationSets sync.Map
+
+func collationsByOID(set collate.Set) map[types.OID]*collate.Collation {
+	if cached, ok := collationSets.Load(set); ok {
+		return cached.(map[types.OID]*collate.Collation)
+	}
+	byOID := map[types.OID]*collate.Collation{}
+	for _, p := range set.All() {
+		byOID[types.OID(p.OID)] = p
+	}
+	collationSets.Store(set, byOID)
+	return byOID
+}
+
+func addPredefinedCollation(r *Rows, s *Source, p *collate.Collation) {
+	text := func(field string) string { return strings.TrimPrefix(field, `\N`) }
+	c := desc.Collation{Provider: p.Provider, Encoding: p.Encoding, Collate: text(p.Collate), Ctype: text(p.Ctype), Locale: text(p.ICULocale)}
+	c.OID, c.Name, c.Schema, c.Owner = types.OID(p.OID), p.Name, types.PgCatalog, desc.Superuser
+	if c.Name == "ucs_basic" {
+		c.Provider, c.Locale, c.Collate, c.Ctype = 'b', collate.ASCIIOnly, "", ""
+	}
+	if c.Version = collate.VersionOf(p.OID); c.Provider == 'b' {
+		c.Version = collate.BuiltinVersion
+	}
+	addCollation(r, s, c)
 }
 
 // libcLocales are the equivalents of the locales of the provider builtin.

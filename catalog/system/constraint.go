@@ -13,29 +13,53 @@ import (
 
 // constraints is pg_constraint.
 func constraints() Table {
-	t := relations("pg_constraint", "conrelid", addConstraints)
-	all := t.Fill
+	t := parts("pg_constraint", "conrelid", addConstraints)
+	ofRelations := t.Fill
 	t.Fill = func(r *Rows, s *Source) {
 		for _, k := range loaded().checks {
 			r.Add(k.oid, domainCheckName(k), InformationSchema, byte('c'), false, false, true, 0, k.domain.OID, 0, 0, 0, byte(' '), byte(' '), byte(' '),
 				true, 0, false, nil, nil, nil, nil, nil, nil, nil, Marked(CheckOf, k.domain.OID, k.stored), true, false)
 		}
 		for o := range s.All(desc.ClassType) {
-			if t := o.(*desc.Type); t.Domain != nil {
-				if listsNotNull(s, t) {
-					r.Add(t.OID, t.NotNullConstraint(), t.Schema, byte('n'), false, false, true, 0, t.OID, 0, 0, 0, byte(' '), byte(' '), byte(' '),
-						true, 0, false, nil, nil, nil, nil, nil, nil, nil, nil, true, false)
-				}
-				for i := range t.Domain.Checks {
-					k := &t.Domain.Checks[i]
-					r.Add(k.OID, k.Name, t.Schema, byte('c'), false, false, !k.NotValid, 0, t.OID, 0, 0, 0, byte(' '), byte(' '), byte(' '),
-						true, 0, false, nil, nil, nil, nil, nil, nil, nil, Marked(CheckOf, t.OID, k.Expr), true, false)
-				}
+			addDomainConstraints(r, s, o.(*desc.Type))
+		}
+		ofRelations(r, s)
+	}
+	t.Find["contypid"] = func(r *Rows, s *Source, key Key) {
+		if t, ok := s.Get(desc.ClassType, key.OID()).(*desc.Type); ok {
+			addDomainConstraints(r, s, t)
+		}
+	}
+	t.Find["confrelid"] = func(r *Rows, s *Source, key Key) {
+		target := s.Relation(key.OID())
+		if target == nil {
+			return
+		}
+		for _, oid := range slices.Sorted(slices.Values(target.References)) {
+			if from := s.Relation(oid); from != nil {
+				addForeignKeys(r, s, from)
 			}
 		}
-		all(r, s)
 	}
+	nonzero := func(_ *Source, key Key) bool { return key.Number != 0 }
+	t.Finds["conrelid"], t.Finds["confrelid"] = nonzero, nonzero
+	t.Finds["contypid"] = func(_ *Source, key Key) bool { return key.OID() >= desc.FirstUser }
 	return t
+}
+
+func addDomainConstraints(r *Rows, s *Source, t *desc.Type) {
+	if t.Domain == nil {
+		return
+	}
+	if listsNotNull(s, t) {
+		r.Add(t.OID, t.NotNullConstraint(), t.Schema, byte('n'), false, false, true, 0, t.OID, 0, 0, 0, byte(' '), byte(' '), byte(' '),
+			true, 0, false, nil, nil, nil, nil, nil, nil, nil, nil, true, false)
+	}
+	for i := range t.Domain.Checks {
+		k := &t.Domain.Checks[i]
+		r.Add(k.OID, k.Name, t.Schema, byte('c'), false, false, !k.NotValid, 0, t.OID, 0, 0, 0, byte(' '), byte(' '), byte(' '),
+			true, 0, false, nil, nil, nil, nil, nil, nil, nil, Marked(CheckOf, t.OID, k.Expr), true, false)
+	}
 }
 
 func domainCheckName(k domainCheck) string {
@@ -74,6 +98,10 @@ func addConstraints(r *Rows, s *Source, c *desc.Relation) {
 				true, 0, true, nil, nil, nil, nil, nil, nil, nil, nil, true, false)
 		}
 	}
+	addForeignKeys(r, s, c)
+}
+
+func addForeignKeys(r *Rows, s *Source, c *desc.Relation) {
 	for i := range c.ForeignKeys {
 		k := &c.ForeignKeys[i]
 		across, keys, own := foreignOperators(s, c, k)

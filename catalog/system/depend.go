@@ -202,12 +202,10 @@ func depends() Table {
 			add(r, from, n.On, byte(n.Deptype()))
 		}
 	}
-	others := func(r *dependencies, s *Source) {
-		for _, m := range builtins.members {
-			add(r, m.On, object(desc.ClassExtension, builtinExtension(s)), 'e')
-		}
-		for o := range s.All(desc.ClassType) {
-			t := o.(*desc.Type)
+	// other adds the rows of a type, a trigger, or an object of plainClasses.
+	other := func(r *dependencies, s *Source, o desc.Object) {
+		switch t := o.(type) {
+		case *desc.Type:
 			for _, n := range t.Needs() {
 				add(r, t.ID(), n.On, byte(n.Deptype()))
 			}
@@ -225,21 +223,38 @@ func depends() Table {
 					add(r, object(classCast, t.Range.Cast), on, 'i')
 				}
 			}
-		}
-		for _, class := range []types.OID{desc.ClassProc, desc.ClassOperator, desc.ClassCast, desc.ClassOpFamily, desc.ClassOpClass, desc.ClassStatisticsObject, desc.ClassEventTrigger,
-			desc.ClassPublicationTable, desc.ClassPublicationSchema, desc.ClassCollation, desc.ClassTSDictionary, desc.ClassTSConfig, desc.ClassTSTemplate, desc.ClassTSParser, desc.ClassConversion,
-			desc.ClassForeignWrapper, desc.ClassForeignServer, desc.ClassUserMapping} {
-			for o := range s.All(class) {
-				for _, n := range o.Needs() {
-					if methods := class == desc.ClassOpFamily || class == desc.ClassOpClass; methods && (n.On.Class == desc.ClassOperator || n.On.Class == desc.ClassProc) {
-						continue // its members need them
-					}
-					on := n.On
-					if on.OID == PLpgSQL && n.Kind != desc.Follows {
-						on = object(desc.ClassLanguage, desc.PLpgSQLLanguage)
-					}
-					add(r, o.ID(), on, byte(n.Deptype()))
+		case *desc.TriggerDef:
+			for _, n := range t.Needs() {
+				if n.On.Class == desc.ClassTrigger {
+					part(r, t.ID(), n.On, t.Table)
+				} else {
+					add(r, t.ID(), n.On, byte(n.Deptype()))
 				}
+			}
+		default:
+			class := o.ID().Class
+			if !slices.Contains(plainClasses, class) {
+				return
+			}
+			for _, n := range o.Needs() {
+				if methods := class == desc.ClassOpFamily || class == desc.ClassOpClass; methods && (n.On.Class == desc.ClassOperator || n.On.Class == desc.ClassProc) {
+					continue // its members need them
+				}
+				on := n.On
+				if on.OID == PLpgSQL && n.Kind != desc.Follows {
+					on = object(desc.ClassLanguage, desc.PLpgSQLLanguage)
+				}
+				add(r, o.ID(), on, byte(n.Deptype()))
+			}
+		}
+	}
+	others := func(r *dependencies, s *Source) {
+		for _, m := range builtins.members {
+			add(r, m.On, object(desc.ClassExtension, builtinExtension(s)), 'e')
+		}
+		for _, class := range append([]types.OID{desc.ClassType}, plainClasses...) {
+			for o := range s.All(class) {
+				other(r, s, o)
 			}
 		}
 		memberNeeds(s, func(member, on desc.ID, deptype byte) {
@@ -248,14 +263,7 @@ func depends() Table {
 			}
 		})
 		for o := range s.All(desc.ClassTrigger) {
-			t := o.(*desc.TriggerDef)
-			for _, n := range t.Needs() {
-				if n.On.Class == desc.ClassTrigger {
-					part(r, t.ID(), n.On, t.Table)
-				} else {
-					add(r, t.ID(), n.On, byte(n.Deptype()))
-				}
-			}
+			other(r, s, o)
 		}
 		for o := range s.All(desc.ClassExtension) {
 			if e := o.(*desc.Extension); e.OID >= desc.FirstUser {
@@ -263,10 +271,7 @@ func depends() Table {
 					add(r, e.ID(), n.On, 'n')
 				}
 				for _, id := range e.Members {
-					if c := s.Relation(id.OID); id.Class == desc.ClassRelation && c != nil && c.Kind == desc.CompositeRel {
-						id = object(desc.ClassType, c.RowType)
-					}
-					add(r, id, e.ID(), 'e')
+					*r = append(*r, extensionMember(s, e, id))
 				}
 				if providesLanguage[e.Name] {
 					add(r, object(desc.ClassLanguage, e.OID), e.ID(), 'e')
@@ -289,7 +294,20 @@ func depends() Table {
 			}
 		}
 	}
-	return (&dependTable{ofRelation: relation, ofOthers: others}).table()
+	return (&dependTable{ofRelation: relation, ofOther: other, ofOthers: others}).table()
+}
+
+// plainClasses are those whose rows in pg_depend are their objects' Needs.
+var plainClasses = []types.OID{desc.ClassProc, desc.ClassOperator, desc.ClassCast, desc.ClassOpFamily, desc.ClassOpClass, desc.ClassStatisticsObject,
+	desc.ClassEventTrigger, desc.ClassPublicationTable, desc.ClassPublicationSchema, desc.ClassCollation, desc.ClassTSDictionary, desc.ClassTSConfig,
+	desc.ClassTSTemplate, desc.ClassTSParser, desc.ClassConversion, desc.ClassForeignWrapper, desc.ClassForeignServer, desc.ClassUserMapping}
+
+// extensionMember returns the row that makes an object a member of an extension.
+func extensionMember(s *Source, e *desc.Extension, id desc.ID) dependency {
+	if c := s.Relation(id.OID); id.Class == desc.ClassRelation && c != nil && c.Kind == desc.CompositeRel {
+		id = desc.ID{Class: desc.ClassType, OID: c.RowType}
+	}
+	return dependency{id, e.ID(), 'e'}
 }
 
 // namedClasses are the classes of what pg_depend shows of a stored expression, besides relations.

@@ -1,16 +1,20 @@
 package system
 
 import (
+	"cmp"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/internal/compat"
 	"datapunk/types"
 )
 
-// Migration tools read pg_depend after each DDL statement. It is therefore maintained incrementally: the rows of a relation are
-// computed once for each version of its descriptor, and the first lookups scan them without building a table.
+// Migration tools read pg_depend after each DDL statement. A lookup of a user's relation or routine therefore computes only the
+// rows of the objects around it. For other reads the table is maintained incrementally: the rows of a relation are computed once for
+// each version of its descriptor, and the first lookups scan them without building a hash table.
 
 // dependency is a row of pg_depend.
 type dependency struct {
@@ -30,6 +34,7 @@ type relationDependencies struct {
 // dependTable computes pg_depend.
 type dependTable struct {
 	ofRelation func(*dependencies, *Source, *desc.Relation)
+	ofOther    func(*dependencies, *Source, desc.Object)
 	ofOthers   func(*dependencies, *Source)
 	last       atomic.Pointer[relationCache] // of the snapshot that was read last
 }
@@ -41,15 +46,83 @@ type relationCache struct {
 }
 
 func (t *dependTable) table() Table {
-	find := func(side int) func(*Rows, *Source, Key) {
-		return func(r *Rows, s *Source, key Key) { t.of(s).find(side, key.OID()).addTo(r) }
+	find := func(side int, near func(*Source, types.OID) (dependencies, bool)) func(*Rows, *Source, Key) {
+		return func(r *Rows, s *Source, key Key) {
+			if rows, ok := near(s, key.OID()); ok {
+				slices.DeleteFunc(rows, func(d dependency) bool { return d.oid(side) != key.OID() }).addTo(r)
+			} else {
+				t.of(s).find(side, key.OID()).addTo(r)
+			}
+		}
 	}
-	return Table{Name: "pg_depend", Find: map[string]func(*Rows, *Source, Key){"objid": find(0), "refobjid": find(1)},
+	return Table{Name: "pg_depend", Find: map[string]func(*Rows, *Source, Key){"objid": find(0, t.from), "refobjid": find(1, t.on)},
 		Fill: func(r *Rows, s *Source) {
 			for _, part := range t.of(s).parts {
 				part.addTo(r)
 			}
 		}}
+}
+
+// from returns at least the rows whose objid is a user's relation, part of a relation, or routine. It reports false for other objects.
+func (t *dependTable) from(s *Source, oid types.OID) (rows dependencies, ok bool) {
+	if rel := cmp.Or(s.Relation(oid), s.OwningRelation(oid)); ofUser(rel) {
+		if rel.Index != nil && constraintIndex(s, rel) {
+			t.ofRelation(&rows, s, s.Relation(rel.Index.Table))
+		}
+		t.ofRelation(&rows, s, rel)
+	} else if f := s.Get(desc.ClassProc, oid); f != nil && oid >= desc.FirstUser {
+		t.ofOther(&rows, s, f)
+	} else {
+		return nil, false
+	}
+	for o := range s.All(desc.ClassExtension) {
+		e := o.(*desc.Extension)
+		for _, id := range e.Members {
+			if id.OID == oid && e.OID >= desc.FirstUser {
+				rows = append(rows, extensionMember(s, e, id))
+			}
+		}
+	}
+	return rows, true
+}
+
+// on returns at least the rows whose refobjid is a user's relation. It reports false for other objects.
+func (t *dependTable) on(s *Source, oid types.OID) (rows dependencies, ok bool) {
+	rel := s.Relation(oid)
+	if !ofUser(rel) {
+		return nil, false
+	}
+	ids := append(s.Dependents(rel.ID()), rel.ID())
+	ids = append(ids, checksNaming(s)[oid]...)
+	slices.SortFunc(ids, func(a, b desc.ID) int { return cmp.Or(cmp.Compare(a.OID, b.OID), cmp.Compare(a.Class, b.Class)) })
+	for _, id := range slices.CompactFunc(ids, func(a, b desc.ID) bool { return a.OID == b.OID && a.Class == b.Class }) {
+		switch o := s.Get(id.Class, id.OID).(type) {
+		case nil:
+		case *desc.Relation:
+			t.ofRelation(&rows, s, o)
+		default:
+			t.ofOther(&rows, s, o)
+		}
+	}
+	return rows, true
+}
+
+type checksNamingKey struct{}
+
+// checksNaming maps relations to the tables whose CHECK constraints name them. Snapshot.Dependents does not know those.
+func checksNaming(s *Source) map[types.OID][]desc.ID {
+	return s.Memo(checksNamingKey{}, func() any {
+		tables := map[types.OID][]desc.ID{}
+		for o := range s.All(desc.ClassRelation) {
+			r := o.(*desc.Relation)
+			for i := range r.Checks {
+				for _, named := range token.Relations(r.Checks[i].Expr) {
+					tables[named] = append(tables[named], r.ID())
+				}
+			}
+		}
+		return tables
+	}).(map[types.OID][]desc.ID)
 }
 
 // of returns the rows of a snapshot.

@@ -78,7 +78,30 @@ func descriptions() Table {
 					r.Add(c.On.OID, c.On.Class, c.On.Sub, c.Text)
 				}
 			}
-		}}
+		},
+		Find: map[string]func(*Rows, *Source, Key){"objoid": findComments},
+		Finds: map[string]func(*Source, Key) bool{"objoid": func(s *Source, key Key) bool {
+			return key.OID() >= desc.FirstUser && (s.Relation(key.OID()) != nil || s.Get(desc.ClassProc, key.OID()) != nil)
+		}}}
+}
+
+// findComments adds the comments on a user's routine, or on a relation and its columns.
+func findComments(r *Rows, s *Source, key Key) {
+	class, first, last := desc.ClassProc, 0, 0
+	if rel := s.Relation(key.OID()); rel != nil {
+		class, first, last = desc.ClassRelation, -len(systemColumns), len(rel.Columns)
+		if rel.Index != nil {
+			last = len(rel.Index.Keys) + len(rel.Index.Include)
+		}
+	}
+	if sub, restricted := s.key("objsubid"); restricted {
+		first, last = max(first, int(sub.Number)), min(last, int(sub.Number))
+	}
+	for sub := first; sub <= last; sub++ {
+		if c := s.Comment(desc.ID{Class: class, OID: key.OID(), Sub: int16(sub)}); c != nil && c.Text != "" {
+			r.Add(c.On.OID, c.On.Class, c.On.Sub, c.Text)
+		}
+	}
 }
 
 // The comments on the databases that a new node has.

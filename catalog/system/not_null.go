@@ -17,7 +17,7 @@ func NotNulls(s catalog.Snapshot, r *desc.Relation) []desc.NotNull {
 	list := listedNotNulls(s, r)
 	for i := range list {
 		if k := &list[i]; k.OID == 0 {
-			k.OID = derivedOIDsOf(s).of(desc.ID{OID: r.OID, Sub: k.Column})
+			k.OID = derivedOID(s, desc.ID{OID: r.OID, Sub: k.Column})
 		}
 	}
 	return list
@@ -63,9 +63,18 @@ type derivedOIDs map[types.OID]desc.ID
 
 const firstDerivedOID types.OID = 1 << 31
 
+const columnBits = 11
+
+// derivedOID returns the number of a column. The first relations cannot collide with each other, and so need no table.
+func derivedOID(s catalog.Snapshot, column desc.ID) types.OID {
+	if column.OID < firstDerivedOID>>columnBits {
+		return derivedOIDs(nil).of(column)
+	}
+	return derivedOIDsOf(s).of(column)
+}
+
 // of returns the number of a column, or the first free one for it.
 func (d derivedOIDs) of(column desc.ID) types.OID {
-	const columnBits = 11
 	for oid := column.OID<<columnBits + types.OID(column.Sub); ; oid++ {
 		if have, taken := d[oid|firstDerivedOID]; !taken || have == column {
 			return oid | firstDerivedOID

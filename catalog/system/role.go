@@ -78,36 +78,34 @@ func (s *Source) hidesRole(oid types.OID) bool {
 
 // roles is pg_authid.
 func roles() Table {
-	return Table{Name: "pg_authid", Fill: func(r *Rows, s *Source) {
-		for o := range s.All(desc.ClassRole) {
-			x := o.(*desc.Role)
-			if s.hidesRole(x.OID) {
-				continue
-			}
-			var until any
-			if x.ValidUntil != nil {
-				until = *x.ValidUntil
-			}
-			r.Add(x.OID, x.Name, x.Superuser, !x.NoInherit, x.CreateRole, x.CreateDB, x.Login, x.Replication, x.BypassRLS, limit(x.ConnLimit),
-				orNull(x.Password), until)
+	return globals("pg_authid", desc.ClassRole, "rolname", func(r *Rows, s *Source, x *desc.Role) {
+		if s.hidesRole(x.OID) {
+			return
 		}
-	}}
+		var until any
+		if x.ValidUntil != nil {
+			until = *x.ValidUntil
+		}
+		r.Add(x.OID, x.Name, x.Superuser, !x.NoInherit, x.CreateRole, x.CreateDB, x.Login, x.Replication, x.BypassRLS, limit(x.ConnLimit),
+			orNull(x.Password), until)
+	})
 }
 
 // members is pg_auth_members.
 func members() Table {
-	return Table{Name: "pg_auth_members", Fill: func(r *Rows, s *Source) {
-		for o := range s.All(desc.ClassRole) {
-			x := o.(*desc.Role)
-			for _, m := range x.MemberOf {
-				grantor := m.Grantor
-				if compat.MembershipGrantors.In(s.Level()) {
-					grantor = m.Authority()
-				}
-				r.Add(m.Role, x.OID, grantor, m.Admin, membershipOID(x.OID, m), x.Inherits(m), !m.NoSet)
+	return objects("pg_auth_members", desc.ClassRole, "member", func(r *Rows, s *Source, x *desc.Role) {
+		role, byRole := s.key("roleid")
+		for _, m := range x.MemberOf {
+			if byRole && m.Role != role.OID() {
+				continue
 			}
+			grantor := m.Grantor
+			if compat.MembershipGrantors.In(s.Level()) {
+				grantor = m.Authority()
+			}
+			r.Add(m.Role, x.OID, grantor, m.Admin, membershipOID(x.OID, m), x.Inherits(m), !m.NoSet)
 		}
-	}}
+	})
 }
 
 // membershipOID returns the OID of a membership. One that is not tracked gets a stable hash above the usual OIDs.
@@ -120,37 +118,44 @@ const utf8 = 6 // pg_char_to_encoding('UTF8')
 
 // databases is pg_database.
 func databases() Table {
-	return Table{Name: "pg_database", Fill: func(r *Rows, s *Source) {
-		for o := range s.All(desc.ClassDatabase) {
-			d := AppliedLocale(o.(*desc.Database), s.Level())
-			provider, locale, version := databaseLocale(s, d)
-			r.Add(d.OID, d.Name, d.Owner, utf8, provider, d.Template, !d.NoConnect, limit(d.ConnLimit), FrozenXID, 1, cmp.Or(d.Space, desc.DefaultSpace),
-				d.Collate, d.Ctype, locale, version, aclOf(s, d.Grants), hasLoginTrigger(s, d), locale, nil)
-		}
-	}}
+	return globals("pg_database", desc.ClassDatabase, "datname", func(r *Rows, s *Source, stored *desc.Database) {
+		d := AppliedLocale(stored, s.Level())
+		provider, locale, version := databaseLocale(s, d)
+		r.Add(d.OID, d.Name, d.Owner, utf8, provider, d.Template, !d.NoConnect, limit(d.ConnLimit), FrozenXID, 1, cmp.Or(d.Space, desc.DefaultSpace),
+			d.Collate, d.Ctype, locale, version, aclOf(s, d.Grants), hasLoginTrigger(s, d), locale, nil)
+	})
 }
 
 // roleSettings is pg_db_role_setting.
 func roleSettings() Table {
-	return Table{Name: "pg_db_role_setting", Fill: func(r *Rows, s *Source) {
-		if all := s.Role(desc.Superuser).AllConfig; len(all) > 0 {
-			r.Add(0, 0, all)
+	ofRole := func(r *Rows, x *desc.Role) {
+		if x != nil && len(x.Config) > 0 {
+			r.Add(0, x.OID, x.Config)
 		}
-		for o := range s.All(desc.ClassRole) {
-			if x := o.(*desc.Role); len(x.Config) > 0 {
-				r.Add(0, x.OID, x.Config)
+	}
+	return Table{Name: "pg_db_role_setting",
+		Fill: func(r *Rows, s *Source) {
+			if all := s.Role(desc.Superuser).AllConfig; len(all) > 0 {
+				r.Add(0, 0, all)
 			}
-		}
-		for o := range s.All(desc.ClassDatabase) {
-			d := o.(*desc.Database)
-			if len(d.Config) > 0 {
-				r.Add(d.OID, 0, d.Config)
+			for o := range s.All(desc.ClassRole) {
+				ofRole(r, o.(*desc.Role))
 			}
-			for _, role := range sorted(d.RoleConfig) {
-				if n, _ := strconv.ParseUint(role, 10, 32); s.Role(types.OID(n)) != nil { // ignore the settings of a dropped role
-					r.Add(d.OID, types.OID(n), d.RoleConfig[role])
+			for o := range s.All(desc.ClassDatabase) {
+				d := o.(*desc.Database)
+				if len(d.Config) > 0 {
+					r.Add(d.OID, 0, d.Config)
+				}
+				for _, role := range sorted(d.RoleConfig) {
+					if n, _ := strconv.ParseUint(role, 10, 32); s.Role(types.OID(n)) != nil { // ignore the settings of a dropped role
+						r.Add(d.OID, types.OID(n), d.RoleConfig[role])
+					}
 				}
 			}
-		}
-	}}
+		},
+		Find: map[string]func(*Rows, *Source, Key){"setrole": func(r *Rows, s *Source, key Key) { ofRole(r, s.Role(key.OID())) }},
+		Finds: map[string]func(*Source, Key) bool{"setrole": func(s *Source, key Key) bool { // as pg_roles looks them up
+			database, restricted := s.key("setdatabase")
+			return restricted && database.Number == 0 && key.Number != 0
+		}}}
 }

@@ -2,6 +2,7 @@ package system
 
 import (
 	"fmt"
+	"reflect"
 
 	"datapunk/types"
 	"datapunk/types/array"
@@ -153,7 +154,7 @@ func (r *Rows) put(v *vector.Vector, t *types.Type, value any) {
 		}
 		v.SetBytes(r.n, list(t, e, len(x)))
 	default:
-		panic(fmt.Sprintf("system: value of type %T", value))
+		panic("system: value of type " + reflect.TypeOf(value).String()) // fmt would move all values to the heap
 	}
 }
 

@@ -24,26 +24,36 @@ const (
 
 // statistics is pg_statistic.
 func statistics() Table {
-	return Table{Name: "pg_statistic", Fill: func(r *Rows, s *Source) {
-		for o := range s.All(desc.ClassStatistics) {
-			found := o.(*desc.Statistics)
-			rel := s.Relation(found.Relation)
-			if rel == nil {
-				continue
-			}
-			for i := range found.Columns {
-				if c := &found.Columns[i]; int(c.Column) <= len(rel.Columns) {
-					addStatistic(r, found.Relation, c, rel.Columns[c.Column-1].Collation)
-				}
-			}
-			for i := range found.Computed {
-				c := &found.Computed[i]
-				if x := s.Relation(c.Of); x != nil && x.Index != nil && int(c.Column) <= len(x.Index.Keys) {
-					addStatistic(r, c.Of, &c.ColumnStatistics, x.Index.Keys[c.Column-1].Collation)
-				}
-			}
+	t := objects("pg_statistic", desc.ClassStatistics, "starelid", addStatistics)
+	ofTable := t.Find["starelid"]
+	t.Find["starelid"] = func(r *Rows, s *Source, key Key) {
+		if x := s.Relation(key.OID()); x != nil && x.Index != nil {
+			key.Number = int64(x.Index.Table)
 		}
-	}}
+		ofTable(r, s, key)
+	}
+	return t
+}
+
+// addStatistics adds the rows of a table and of its indexes.
+func addStatistics(r *Rows, s *Source, found *desc.Statistics) {
+	rel := s.Relation(found.Relation)
+	if rel == nil {
+		return
+	}
+	number, byNumber := s.key("staattnum")
+	wanted := func(column int16) bool { return !byNumber || int64(column) == number.Number }
+	for i := range found.Columns {
+		if c := &found.Columns[i]; int(c.Column) <= len(rel.Columns) && wanted(c.Column) {
+			addStatistic(r, found.Relation, c, rel.Columns[c.Column-1].Collation)
+		}
+	}
+	for i := range found.Computed {
+		c := &found.Computed[i]
+		if x := s.Relation(c.Of); x != nil && x.Index != nil && int(c.Column) <= len(x.Index.Keys) && wanted(c.Column) {
+			addStatistic(r, c.Of, &c.ColumnStatistics, x.Index.Keys[c.Column-1].Collation)
+		}
+	}
 }
 
 func addStatistic(r *Rows, of types.OID, c *desc.ColumnStatistics, collation types.OID) {

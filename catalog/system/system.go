@@ -2,8 +2,8 @@
 // embedded data of PostgreSQL 15. This package computes the rows of the tables; the views are defined in SQL, in package views.
 //
 // A table's rows are computed from a catalog snapshot. A whole table is built once and cached in the snapshot
-// (catalog.Snapshot.Memo), with hash indexes on the columns by which it is searched. A few tables answer a lookup by a
-// relation's OID or name directly, so that the first \d after a change does not rebuild a large catalog.
+// (catalog.Snapshot.Memo), with hash indexes on the columns by which it is searched. The tables that grow with a schema answer
+// a lookup by an OID or name from the descriptors (Table.Find), so that a query about one object does not rebuild them after DDL.
 //
 // Invariants:
 //
@@ -14,8 +14,6 @@
 package system
 
 import (
-	"encoding/binary"
-	"math"
 	"sync/atomic"
 
 	"datapunk/catalog"
@@ -29,6 +27,7 @@ import (
 // Source is the input from which rows are computed.
 type Source struct {
 	catalog.Snapshot
+	search search // zero while a whole table is built
 }
 
 // Table computes the rows of one relation.
@@ -39,33 +38,53 @@ type Table struct {
 	Own func(r *Rows, s *Source)
 	// Fill adds all other rows, in PostgreSQL's order where it has one.
 	Fill func(r *Rows, s *Source)
-	// Find, by the column of a lookup, adds the rows with a value in it.
+	// Find, by the column of a lookup, adds at least the rows with a value in it.
 	Find map[string]func(r *Rows, s *Source, key Key)
+	// Finds, by the same column, reports whether Find knows all rows of a value. Otherwise the whole table is searched. A
+	// column without an entry accepts any value.
+	Finds map[string]func(s *Source, key Key) bool
 }
 
-// Key is the value of a lookup: an OID or number, or a text.
-type Key struct {
-	Number int64
-	Text   string
-}
-
-// OID is a numeric key as an OID.
-func (k Key) OID() types.OID { return types.OID(k.Number) }
-
-// relations is a table with rows for each relation, looked up by the column that
-// holds the relation's OID.
-func relations(name, column string, add func(r *Rows, s *Source, rel *desc.Relation)) Table {
+// objects describes a table with rows for each object of a class, which is looked up by the column that holds the object's OID.
+func objects[T desc.Object](name string, class types.OID, column string, add func(r *Rows, s *Source, object T)) Table {
 	return Table{Name: name,
 		Fill: func(r *Rows, s *Source) {
-			for o := range s.All(desc.ClassRelation) {
-				add(r, s, o.(*desc.Relation))
+			for o := range s.All(class) {
+				add(r, s, o.(T))
 			}
 		},
 		Find: map[string]func(*Rows, *Source, Key){column: func(r *Rows, s *Source, key Key) {
-			if rel := s.Relation(key.OID()); rel != nil {
-				add(r, s, rel)
+			if o, ok := s.Get(class, key.OID()).(T); ok {
+				add(r, s, o)
 			}
 		}}}
+}
+
+// relations is objects for a table with rows for each relation.
+func relations(name, column string, add func(r *Rows, s *Source, rel *desc.Relation)) Table {
+	return objects(name, desc.ClassRelation, column, add)
+}
+
+// parts is relations for a table of constraints or other parts of relations, which are also looked up by their own OIDs.
+func parts(name, column string, add func(r *Rows, s *Source, rel *desc.Relation)) Table {
+	t := relations(name, column, add)
+	t.Find["oid"] = func(r *Rows, s *Source, key Key) { add(r, s, s.OwningRelation(key.OID())) }
+	t.Finds = map[string]func(*Source, Key) bool{"oid": func(s *Source, key Key) bool { return ofUser(s.OwningRelation(key.OID())) }}
+	return t
+}
+
+// ofUser reports whether a relation exists and is not built in.
+func ofUser(rel *desc.Relation) bool { return rel != nil && rel.OID >= desc.FirstUser }
+
+// globals is objects for a table of objects outside schemas, which are looked up by OID and by name.
+func globals[T desc.Object](name string, class types.OID, nameColumn string, add func(r *Rows, s *Source, object T)) Table {
+	t := objects(name, class, "oid", add)
+	t.Find[nameColumn] = func(r *Rows, s *Source, key Key) {
+		if o, ok := s.Find(desc.Lookup{Class: class, Name: key.Text}).(T); ok {
+			add(r, s, o)
+		}
+	}
+	return t
 }
 
 // Tables returns the tables that can be computed from the catalog alone. The caller supplies others, such as those of
@@ -170,18 +189,14 @@ var estimates = map[string]struct{ fixed, each float64 }{
 	"pg_ts_dict": {30, 0}, "pg_ts_config": {30, 0}, "pg_ts_config_map": {550, 0}, "pg_ts_template": {5, 0}, "pg_language": {4, 0}, "pg_range": {6, 0},
 }
 
-type hashKey struct {
-	table   *table
-	columns string
-}
-
 // Rows returns all rows of a table. The batch must not be changed.
 func (c *Catalog) Rows(snapshot catalog.Snapshot, relation *desc.Relation) *vector.Batch {
 	t := c.tables[shapeID{relation.OID, relation.Level}]
 	return snapshot.Memo(t, func() any {
-		r := t.begin(&Source{snapshot})
+		s := &Source{Snapshot: snapshot}
+		r := t.begin(s)
 		if t.Fill != nil {
-			t.Fill(r, &Source{snapshot})
+			t.Fill(r, s)
 		}
 		return r.batch()
 	}).(*vector.Batch)
@@ -192,73 +207,4 @@ func (c *Catalog) Collect(relation types.OID, fill func(*Rows) error) (*vector.B
 	r := c.tables[shapeID{relation: relation}].newRows(nil)
 	err := fill(r)
 	return r.batch(), err
-}
-
-// Find returns a batch, and those of its rows in which columns equal keys. It may return extra rows (Y3). The batch has the
-// columns in numbers, or all if that is nil.
-func (c *Catalog) Find(snapshot catalog.Snapshot, relation *desc.Relation, numbers, columns []int16, keys []*vector.Vector) (*vector.Batch, []int32) {
-	t := c.tables[shapeID{relation.OID, relation.Level}]
-	for i, n := range columns {
-		if find := t.Find[t.rel.Columns[n-1].Name]; find != nil {
-			r := t.newRows(numbers)
-			find(r, &Source{snapshot}, keyOf(keys[i], 0))
-			return r.batch(), vector.Sequence(nil, r.n)
-		}
-	}
-	batch := c.Rows(snapshot, relation)
-	var name [16]byte
-	places := snapshot.Memo(hashKey{t, string(appendNumbers(name[:0], columns))}, func() any {
-		m := make(map[string][]int32, batch.N)
-		var form []byte
-		for i := range batch.N {
-			form = form[:0]
-			for _, n := range columns {
-				form = keyOf(batch.Cols[n-1], i).append(form)
-			}
-			m[string(form)] = append(m[string(form)], int32(i))
-		}
-		return m
-	}).(map[string][]int32)
-	var form [64]byte
-	b := form[:0]
-	for _, k := range keys {
-		b = keyOf(k, 0).append(b)
-	}
-	return batch, places[string(b)]
-}
-
-func appendNumbers(b []byte, list []int16) []byte {
-	for _, n := range list {
-		b = append(b, byte(n))
-	}
-	return b
-}
-
-// append appends the key's encoding to b.
-func (k Key) append(b []byte) []byte {
-	b = binary.LittleEndian.AppendUint64(b, uint64(k.Number))
-	b = append(b, k.Text...)
-	return append(b, 0)
-}
-
-// keyOf reads a value for a hash table.
-func keyOf(v *vector.Vector, i int) Key {
-	i = v.Index(i)
-	switch v.Phys() {
-	case types.Bool:
-		if vector.Of[bool](v)[i] {
-			return Key{Number: 1}
-		}
-	case types.Int16:
-		return Key{Number: int64(vector.Of[int16](v)[i])}
-	case types.Int32:
-		return Key{Number: int64(vector.Of[int32](v)[i])}
-	case types.Int64:
-		return Key{Number: vector.Of[int64](v)[i]}
-	case types.Float32:
-		return Key{Number: int64(math.Float32bits(vector.Of[float32](v)[i]))}
-	case types.Bytes:
-		return Key{Text: v.String(i)}
-	}
-	return Key{}
 }

@@ -2,6 +2,7 @@ package system
 
 import (
 	"cmp"
+	"strings"
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
@@ -41,8 +42,23 @@ func typesTable() Table {
 			if t := s.typeOf(key.OID()); t != nil {
 				addType(r, s, t)
 			}
+		}, "typname": func(r *Rows, s *Source, key Key) {
+			for schema := range s.Schemas("typnamespace") {
+				if t := s.TypeNamed(schema, key.Text); t != nil {
+					addType(r, s, t)
+				}
+			}
+		}},
+		Finds: map[string]func(*Source, Key) bool{"typname": func(s *Source, key Key) bool {
+			_, qualified := s.key("typnamespace")
+			// The name of an array type does not always lead to its element.
+			return !strings.HasPrefix(key.Text, "_") && (qualified || s.Count(desc.ClassSchema) <= maxTypeSchemas)
 		}}}
 }
+
+// maxTypeSchemas is the number of schemas up to which each is searched for the name of a type. Drivers look up dozens of names on
+// each new connection, for which a hash index is then cheaper.
+const maxTypeSchemas = 1000
 
 // addWithArray adds a user's type and its array.
 func addWithArray(r *Rows, s *Source, oid types.OID) {
@@ -58,15 +74,12 @@ func addWithArray(r *Rows, s *Source, oid types.OID) {
 
 // enums is pg_enum.
 func enums() Table {
-	return Table{Name: "pg_enum", Fill: func(r *Rows, s *Source) {
-		for o := range s.All(desc.ClassType) {
-			t := o.(*desc.Type)
-			for i := range t.Labels {
-				l := &t.Labels[i]
-				r.Add(l.OID, t.OID, l.Order, l.Name)
-			}
+	return objects("pg_enum", desc.ClassType, "enumtypid", func(r *Rows, _ *Source, t *desc.Type) {
+		for i := range t.Labels {
+			l := &t.Labels[i]
+			r.Add(l.OID, t.OID, l.Order, l.Name)
 		}
-	}}
+	})
 }
 
 func addType(r *Rows, s *Source, t *types.Type) {

@@ -1,6 +1,7 @@
 package systable
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -34,8 +35,14 @@ func FunctionTables(functions *function.Registry) []system.Table {
 					functions.NamedIn(catalog.BuiltinSchema, key.Text)) {
 					addFunction(r, s, f)
 				}
-				for _, f := range routine.Registry(functions, s).Users() {
-					if f.Name == key.Text {
+				registry := routine.Registry(functions, s)
+				var users []*function.Func
+				for schema := range s.Schemas("pronamespace") {
+					users = append(users, registry.NamedIn(schema, key.Text)...)
+				}
+				slices.SortFunc(users, func(a, b *function.Func) int { return cmp.Compare(a.OID, b.OID) })
+				for _, f := range users {
+					if s.Get(desc.ClassProc, f.OID) != nil {
 						addFunction(r, s, f)
 					}
 				}
