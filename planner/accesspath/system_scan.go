@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/system"
+	"datapunk/internal/sliceutil"
 	"datapunk/planner/clause"
 	"datapunk/planner/estimate"
 	"datapunk/planner/hint"
@@ -31,8 +33,8 @@ func (s *Selector) systemScan(f *logical.TableRef, conds []expr.Expr, outer map[
 	}
 	conds = slices.DeleteFunc(slices.Clone(conds), nondeterministic)
 	depend := f.Relation.Name == "pg_depend"
-	for _, oid := range f.Relation.Indexes {
-		index := s.Catalog.At(f.Relation.Level).Relation(oid)
+	indexes := sliceutil.Map(f.Relation.Indexes, s.Catalog.At(f.Relation.Level).Relation)
+	for _, index := range append(indexes, system.ExtraIndex(f.Relation)) {
 		if index == nil || h != nil && !h.Allows(index.Name) {
 			continue
 		}

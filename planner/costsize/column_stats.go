@@ -54,6 +54,8 @@ func defaultCatalogStats(c logical.Col) *stat.Column {
 	case c.Name == "attnum":
 		return &stat.Column{Distinct: 20, Width: 2, Common: vector.Value(types.Int2, int16(1)),
 			Frequencies: []float64{0.1}, N: 1, Bounds: attnumBounds, B: 2}
+	case c.Name == "conparentid": // which is 0 except in partitions
+		return &stat.Column{Distinct: 200, Width: 4, Common: vector.Value(types.Oid, int64(0)), Frequencies: []float64{0.9}, N: 1}
 	case c.Name == "relname", c.Name == "conname", c.Name == "typname":
 		distinct = -0.9
 	case c.Type == types.Char:

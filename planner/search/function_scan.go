@@ -12,6 +12,7 @@ import (
 	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
+	"datapunk/types"
 )
 
 // fileRows estimates the number of rows in files.
@@ -86,6 +87,10 @@ func (s *Search) functionScan(f *logical.FunctionRef, conds []expr.Expr) (plan.N
 	return n, nil
 }
 
+// The typical number of columns in a key, and of levels in a tree of partitions. Higher estimates would make a query about one table
+// scan whole catalogs.
+const keyColumns, partitionLevels = 2, 2
+
 // functionRows estimates the rows of a set-returning call from its constant arguments, or else from its definition.
 func (s *Search) functionRows(call *expr.Call) float64 {
 	args := slices.Clone(s.estimator.InlineParams(call.Args))
@@ -109,7 +114,13 @@ func (s *Search) functionRows(call *expr.Call) float64 {
 			if args[0].Type().Root().IsArray() {
 				return math.Max(1, float64(clause.ArrayLength(args[0])))
 			}
+		default:
+			if elem := args[0].Type().Root().Elem; s.ReadsCatalogs && elem == types.Int2 { // such as conkey or indkey
+				return keyColumns
+			}
 		}
+	case call.Func.Name == "pg_partition_ancestors":
+		return partitionLevels
 	}
 	return math.Max(1, float64(call.Func.Rows))
 }

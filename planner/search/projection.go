@@ -132,7 +132,7 @@ func (s *Search) project(in plan.Node, targets []logical.Target) (plan.Node, err
 	est := *in.Estimate()
 	est.Total += est.Rows * s.Cost.FilterRow * float64(len(targets))
 	if p.Sets {
-		est.Rows *= defaultSetRows
+		est.Rows *= setRows(exprs)
 	}
 	p.Est = est
 	return p, nil

@@ -202,7 +202,8 @@ func (s *Search) planSemiJoin(j subquery.SemiJoin, left map[expr.ColumnID]bool) 
 }
 
 // minUniquifyCost is the cost of a left relation, in µs, above which the search considers deduplicating the right side
-// and joining from it, like PostgreSQL's JOIN_UNIQUE_OUTER.
+// and joining from it, like PostgreSQL's JOIN_UNIQUE_OUTER. A system catalog always qualifies, since a scan after DDL
+// has to rebuild it.
 const minUniquifyCost = 200
 
 // planSemiJoins plans the semi-joins that take part in the join enumeration, and returns the others, which are applied
@@ -230,7 +231,8 @@ func (s *Search) planSemiJoins(list []subquery.SemiJoin, rels []*joinorder.Relat
 			continue
 		}
 		for i, r := range rels {
-			if h.Needs&(1<<i) != 0 && r.Best.Cheapest.Estimate().Total > minUniquifyCost {
+			_, catalog := r.Best.Cheapest.(*plan.SystemScan)
+			if h.Needs&(1<<i) != 0 && (catalog || r.Best.Cheapest.Estimate().Total > minUniquifyCost) {
 				s.joins.Uniquify(h, left)
 				break
 			}

@@ -62,7 +62,7 @@ func (s *Search) projectSets(node plan.Node, exprs []expr.Expr, nested bool) (pl
 			p.Exprs = append(p.Exprs, c)
 		}
 		p.Est = *node.Estimate()
-		p.Est.Rows *= defaultSetRows
+		p.Est.Rows *= setRows(p.Exprs)
 		p.Est.Total += p.Est.Rows * 0.01
 		node = p
 		for i := range exprs {
@@ -71,8 +71,13 @@ func (s *Search) projectSets(node plan.Node, exprs []expr.Expr, nested bool) (pl
 	}
 }
 
-// defaultSetRows is the assumed number of rows of a set-returning call in a select list.
-const defaultSetRows = 10
+// setRows returns the assumed number of rows of a select list with set-returning calls, for each input row.
+func setRows(list []expr.Expr) float64 {
+	if call, ok := list[0].(*expr.Call); ok && len(list) == 1 && call.Func.Name == "pg_partition_ancestors" {
+		return partitionLevels
+	}
+	return 10
+}
 
 // windowSets evaluates the set-returning calls in window keys below the Window nodes.
 func (s *Search) windowSets(node plan.Node, specs []logical.WindowSpec, targets []logical.Target) plan.Node {
