@@ -108,6 +108,16 @@ func (s *Store) Databases(wanted func(*desc.Database, *Summary) bool) (list []*d
 // Every is the argument of Databases that wants all.
 func Every(*desc.Database, *Summary) bool { return true }
 
+// IdleSummary returns the summary of a database whose catalog is not in memory, or else nil.
+func (s *Store) IdleSummary(database types.OID) *Summary {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if e := s.mu.databases[database]; e != nil && e.state == nil {
+		return e.summary
+	}
+	return nil
+}
+
 // HasExtension reports whether any installed extension meets a condition.
 func (m *Summary) HasExtension(wanted func(*desc.Extension) bool) bool {
 	return slices.ContainsFunc(m.Extensions, wanted)

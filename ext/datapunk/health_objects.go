@@ -9,8 +9,10 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/store"
 	"datapunk/catalog/system"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/background"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -40,8 +42,8 @@ func objectRows(s ext.Session) (rows []ext.Row, err error) {
 	if list == nil {
 		rows = append(rows, ext.Row{"jobs", "ok", "none is failing", ""})
 	}
-	for o := range c.All(desc.ClassDatabase) {
-		list = append(list, databaseProblems(s, o.(*desc.Database))...)
+	for _, db := range engine.HostOf(s.Host()).Catalogs().Databases(hasChecks) {
+		list = append(list, databaseProblems(s, db)...)
 	}
 	for _, p := range list {
 		if db, exists := c.Get(desc.ClassDatabase, p.database).(*desc.Database); exists {
@@ -49,6 +51,14 @@ func objectRows(s ext.Session) (rows []ext.Row, err error) {
 		}
 	}
 	return rows, nil
+}
+
+// hasChecks reports whether an idle database has to be loaded for its health.
+func hasChecks(_ *desc.Database, m *store.Summary) bool {
+	return m.Subscriptions || m.HasExtension(func(installed *desc.Extension) bool {
+		e := ext.Find(installed.Name)
+		return e != nil && (e.Health != nil || e.Kinds != nil)
+	})
 }
 
 // row shows a role what it may know of a problem.

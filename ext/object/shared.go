@@ -5,7 +5,9 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/mention"
 )
@@ -54,9 +56,9 @@ func renameOwner(s ext.Session, c *ext.DDLCommand, from, to string) error {
 // checkOtherDatabases refuses, or warns of, a statement that leaves an old name in objects which it cannot change. Branches only get
 // the warning, since their jobs do not run.
 func checkOtherDatabases(s ext.Session, c *ext.DDLCommand, noun, name string, refuse bool, uses func(row) bool) error {
-	for d := range c.After.All(desc.ClassDatabase) {
-		database := d.(*desc.Database)
-		in, err := s.Host().Catalog(database.Name)
+	catalogs := engine.HostOf(s.Host()).Catalogs()
+	for _, database := range catalogs.Databases(func(_ *desc.Database, m *store.Summary) bool { return m.HasExtension(Roles{}.HasKinds) }) {
+		in, err := catalogs.Latest(database.OID)
 		if err != nil || database.OID == c.After.Database() { // an error means that it is being created or dropped
 			continue
 		}

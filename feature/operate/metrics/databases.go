@@ -6,11 +6,41 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
 	"datapunk/ext"
+	"datapunk/ext/engine"
 )
 
 // minDatabases have their own series however low datapunk.metrics_top is.
 const minDatabases = 10
+
+// activeDatabases returns the databases to read, and notes the others as idle. One whose catalog is not in memory is read only if it
+// has an extension with metrics of its own, or if the node's metrics need a database.
+func (x *exporter) activeDatabases() (active []string) {
+	hasMetrics := func(installed *desc.Extension) bool {
+		e := ext.Find(installed.Name)
+		return e != nil && slices.ContainsFunc(e.Metrics, func(set ext.MetricSet) bool { return set.PerDatabase })
+	}
+	idle := map[string]bool{}
+	engine.HostOf(x.host).Catalogs().Databases(func(d *desc.Database, m *store.Summary) bool {
+		idle[d.Name] = !m.HasExtension(hasMetrics)
+		return false
+	})
+	all := x.host.Monitor().Databases()
+	x.idle = map[string]bool{}
+	for _, name := range all {
+		if idle[name] {
+			x.idle[validText(name)] = true
+		} else {
+			active = append(active, name)
+		}
+	}
+	if active == nil {
+		return all[:min(len(all), 1)]
+	}
+	return active
+}
 
 // rankDatabases finds the databases beyond the top, so that all sets merge the same ones. One that is named like otherLabel
 // comes last, since it would duplicate that series.
@@ -25,7 +55,7 @@ func (x *exporter) rankDatabases(ctx context.Context, conn ext.Conn) error {
 }
 
 // mergeDatabases combines the rows of the merged databases that agree in their other labels.
-func (c *collector) mergeDatabases(merged map[string]bool) {
+func (c *collector) mergeDatabases(merged map[string]bool, unread func(firstLabel string) bool) {
 	datname := slices.Index(c.Labels, "datname")
 	if datname < 0 || len(merged) == 0 && c.groups == nil {
 		return
@@ -47,7 +77,7 @@ func (c *collector) mergeDatabases(merged map[string]bool) {
 			c.groups[key] = &remainder{}
 		}
 		labels := c.withoutDatabase(group[0].labels)
-		if group = c.groups[key].limit(c.Metrics, group, kept[key], c.err == nil); len(group) > kept[key] {
+		if group = c.groups[key].limit(c.Metrics, group, kept[key], unread); len(group) > kept[key] {
 			group[kept[key]].labels = labels
 		}
 		c.rows = append(c.rows, group...)

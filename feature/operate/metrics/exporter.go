@@ -27,6 +27,7 @@ type exporter struct {
 	sets    []*collector
 	scrapes int
 	merged  map[string]bool // the databases without series of their own
+	idle    map[string]bool // those that the current scrape leaves out
 }
 
 // collector is a MetricSet and its state.
@@ -68,7 +69,7 @@ func (x *exporter) scrape(ctx context.Context, server string, deadline time.Time
 	for _, c := range x.sets {
 		c.rows, c.took, c.err = nil, 0, nil
 	}
-	databases := x.host.Monitor().Databases()
+	databases := x.activeDatabases()
 	slices.SortStableFunc(databases, func(a, b string) int { return cmp.Compare(number(x.merged[a]), number(x.merged[b])) }) // the top first
 	for _, database := range databases {
 		if up && x.host.Now().After(deadline) {
@@ -167,10 +168,11 @@ func (x *exporter) top() int {
 
 // export turns a collector's rows into samples.
 func (x *exporter) export(c *collector, out *samples) {
+	unread := func(firstLabel string) bool { return c.err != nil || c.PerDatabase && x.idle[firstLabel] }
 	if c.Ranked {
-		c.rows = c.rest.limit(c.Metrics, c.rows, x.top(), c.err == nil)
+		c.rows = c.rest.limit(c.Metrics, c.rows, x.top(), unread)
 	} else {
-		c.mergeDatabases(x.merged)
+		c.mergeDatabases(x.merged, unread)
 	}
 	out.addSet(&c.MetricSet, c.rows)
 	c.rows = nil

@@ -3,7 +3,6 @@ package metrics
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -75,8 +74,8 @@ type remainder struct {
 	previous map[string][]float64 // by labels
 }
 
-// limit returns the top rows, and one for the rest. complete reports that a row which is missing no longer exists.
-func (m *remainder) limit(metrics []ext.Metric, rows []row, top int, complete bool) []row {
+// limit returns the top rows, and one for the rest. unread reports whether a row that is missing may still exist.
+func (m *remainder) limit(metrics []ext.Metric, rows []row, top int, unread func(firstLabel string) bool) []row {
 	if len(rows) <= top && m.previous == nil {
 		return rows
 	}
@@ -85,8 +84,10 @@ func (m *remainder) limit(metrics []ext.Metric, rows []row, top int, complete bo
 		m.counters = make([]float64, len(metrics))
 	}
 	rest, current := slices.Repeat([]float64{math.NaN()}, len(metrics)), make(map[string][]float64, len(rows))
-	if !complete {
-		maps.Copy(current, m.previous)
+	for key, values := range m.previous {
+		if first, _, _ := strings.Cut(key, "\x00"); unread(first) {
+			current[key] = values
+		}
 	}
 	for i, r := range rows {
 		key := strings.Join(r.labels, "\x00")

@@ -94,11 +94,17 @@ const catalogStorage = 1
 
 // databaseSize returns the size of a database's relations and of the catalogs.
 func (e *Node) databaseSize(database types.OID) (int64, bool) {
+	size, seen := RoundToPages(e.StorageSize(catalogStorage), true), map[uint32]bool{0: true}
+	if summary := e.Catalog.IdleSummary(database); summary != nil {
+		for _, run := range summary.Storages {
+			size += e.runSize(kv.StorageID(run[0]), kv.StorageID(run[1]))
+		}
+		return size, true
+	}
 	snapshot, err := e.Catalog.Latest(database)
 	if err != nil {
 		return 0, false
 	}
-	size, seen := RoundToPages(e.StorageSize(catalogStorage), true), map[uint32]bool{0: true}
 	for o := range snapshot.All(desc.ClassRelation) {
 		if r := o.(*desc.Relation); !seen[r.Storage] {
 			seen[r.Storage] = true
@@ -106,6 +112,20 @@ func (e *Node) databaseSize(database types.OID) (int64, bool) {
 		}
 	}
 	return size, true
+}
+
+// runSize returns the size of consecutive storages with their large values. Without descriptors, each counts as at least one page.
+func (e *Node) runSize(first, last kv.StorageID) (size int64) {
+	_, sharded := kv.As[kv.SizeRefresher](e.DB) // Raft groups report each storage by itself
+	if !sharded {
+		size = e.DB.ApproximateSize(kv.Span{Start: first.Span().Start, End: last.Span().End})
+	}
+	for id := first; id <= last; id++ {
+		if size += e.DB.ApproximateSize(id.Overflow().Span()); sharded {
+			size += e.StorageSize(uint32(id))
+		}
+	}
+	return max(RoundToPages(size, false), int64(last-first+1)*PageSize)
 }
 
 // spaceSize returns the size of a tablespace.
