@@ -49,7 +49,7 @@ func (x ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 	}
 	for o := range snapshot.All(desc.ClassRelation) {
 		r := o.(*desc.Relation)
-		if r.Kind == desc.Index || r.Owned != nil {
+		if r.Kind == desc.Index {
 			continue
 		}
 		what := relationKindNames[r.Kind] + " " + x.relationName(r)
@@ -71,6 +71,9 @@ func (x ownerDDL) roleDependencies(role types.OID) ([]string, error) {
 	for o := range snapshot.All(desc.ClassType) {
 		t := o.(*desc.Type)
 		mine(t.OID, "type "+x.typeNamed(t.OID), t.Owner, system.GrantsOn(snapshot, t.ID()))
+	}
+	for _, g := range snapshot.rowTypeGrants() {
+		mine(g.On.OID, "type "+x.typeNamed(g.On.OID), 0, g.Grants)
 	}
 	for o := range snapshot.All(desc.ClassProc) {
 		f := o.(*desc.Function)
@@ -317,6 +320,9 @@ func (x ownerDDL) dropOwnedBy(role types.OID) (drop []desc.ID, err error) {
 	}
 	for o := range snapshot.All(desc.ClassType) {
 		each(o.ID(), 'T', o.(*desc.Type).Owner, system.GrantsOn(snapshot, o.ID()))
+	}
+	for _, g := range snapshot.rowTypeGrants() {
+		each(g.On, 'T', 0, g.Grants)
 	}
 	for o := range snapshot.All(desc.ClassProc) {
 		each(o.ID(), 'f', o.(*desc.Function).Owner, system.GrantsOn(snapshot, o.ID()))

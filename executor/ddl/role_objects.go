@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -14,6 +15,7 @@ import (
 // stored privileges. Lookups still find all objects.
 type roleObjects struct {
 	catalog.Snapshot
+	roles   []types.OID
 	byClass map[types.OID][]desc.Object
 }
 
@@ -36,10 +38,21 @@ func mentioning(c catalog.Snapshot, roles ...types.OID) roleObjects {
 		slices.SortFunc(list, func(a, b desc.Object) int { return cmp.Compare(a.ID().OID, b.ID().OID) })
 		byClass[class] = slices.Compact(list)
 	}
-	return roleObjects{c, byClass}
+	return roleObjects{c, roles, byClass}
 }
 
 // All implements catalog.Snapshot.
 func (c roleObjects) All(class types.OID) iter.Seq[desc.Object] {
 	return slices.Values(c.byClass[class])
+}
+
+// rowTypeGrants returns the privileges on users' row types, which have no descriptors of their own. It has only those that the roles were granted.
+func (c roleObjects) rowTypeGrants() (list []desc.ObjectGrants) {
+	for o := range c.All(desc.GrantsClass(desc.ClassType)) {
+		if g := *o.(*desc.ObjectGrants); g.On.OID >= desc.FirstUser && c.Get(desc.ClassType, g.On.OID) == nil {
+			g.Grants = sliceutil.Filter(g.Grants, func(g desc.Grant) bool { return g.Grantee != g.Grantor && slices.Contains(c.roles, g.Grantee) })
+			list = append(list, g)
+		}
+	}
+	return list
 }
