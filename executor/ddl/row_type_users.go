@@ -16,9 +16,17 @@ import (
 // eachTypeUser calls fn for each object that depends on type t, or on an array, domain, range or row type that contains
 // t. fn also receives the type that the object uses directly.
 func (x alterDDL) eachTypeUser(t types.OID, fn func(t types.OID, user desc.Object) error) error {
+	return x.visitTypeUsers(t, map[types.OID]bool{}, fn)
+}
+
+func (x alterDDL) visitTypeUsers(t types.OID, visited map[types.OID]bool, fn func(t types.OID, user desc.Object) error) error {
+	if err := x.Context.Err(); err != nil || visited[t] {
+		return err
+	}
+	visited[t] = true
 	snapshot := x.Writer.Snapshot()
 	if typ := snapshot.Type(t); typ != nil && typ.Array != 0 {
-		if err := x.eachTypeUser(typ.Array, fn); err != nil {
+		if err := x.visitTypeUsers(typ.Array, visited, fn); err != nil {
 			return err
 		}
 	}
@@ -45,7 +53,7 @@ func (x alterDDL) eachTypeUser(t types.OID, fn func(t types.OID, user desc.Objec
 			}
 		}
 		if within != 0 {
-			if err := x.eachTypeUser(within, fn); err != nil {
+			if err := x.visitTypeUsers(within, visited, fn); err != nil {
 				return err
 			}
 		}
