@@ -103,7 +103,9 @@ func (x foreignKeyDDL) foreignConstraint(r *desc.Relation, c *logical.Constraint
 	}
 	snapshot := x.Writer.Snapshot()
 	r.ForeignKeys = append(r.ForeignKeys, f)
+	enableNewKey(r, f.OID, desc.KeyInserted, desc.KeyUpdated)
 	if target.OID == r.OID {
+		enableNewKey(r, f.OID, desc.TargetDeleted, desc.TargetUpdated)
 		r.References = append(without(r.References, r.OID), r.OID)
 	}
 	if err := x.Writer.Put(x.Context, r); err != nil {
@@ -111,6 +113,7 @@ func (x foreignKeyDDL) foreignConstraint(r *desc.Relation, c *logical.Constraint
 	}
 	if target.OID != r.OID {
 		t := snapshot.Relation(target.OID).Clone()
+		enableNewKey(t, f.OID, desc.TargetDeleted, desc.TargetUpdated)
 		t.References = append(without(t.References, r.OID), r.OID)
 		if err := x.Writer.Put(x.Context, t); err != nil {
 			return err
@@ -547,4 +550,13 @@ func (x foreignKeyDDL) checkNoReferencingRows(from, partition *desc.Relation, f 
 		e.Constraint = f.Name
 		return x.tableError(from, e)
 	})
+}
+
+// enableNewKey enables internal triggers of a key that is added to a table after DISABLE TRIGGER ALL.
+func enableNewKey(r *desc.Relation, key types.OID, triggers ...int) {
+	for _, which := range triggers {
+		if r.NoTriggers {
+			r.KeyTriggers = append(r.KeyTriggers, desc.KeyTrigger{Key: key, Which: which, Enabled: 'O'})
+		}
+	}
 }

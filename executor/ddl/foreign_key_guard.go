@@ -110,7 +110,10 @@ func (b *guardBuilder) guard(f *desc.ForeignKey, partition types.OID) error {
 	}
 	b.guards = append(b.guards, g)
 	from := b.from.OID
-	if err := b.changeRelation(partition, func(t *desc.Relation) { t.References = append(without(t.References, from), from) }); err != nil {
+	if err := b.changeRelation(partition, func(t *desc.Relation) {
+		t.References = append(without(t.References, from), from)
+		enableNewKey(t, g.OID, desc.TargetDeleted, desc.TargetUpdated)
+	}); err != nil {
 		return err
 	}
 	return b.guardPartitions(&g)
