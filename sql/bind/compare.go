@@ -263,11 +263,11 @@ func (b *Binder) distinctPair(s *scope, left, right expr.Expr, not bool, locatio
 const mostRepeated = 100_000
 
 // mayRepeat fails if one of the operands that a construct uses several times is far larger than the text. Each nested construct
-// of that kind multiplies the expression.
+// of that kind multiplies the expression. What is stored was once accepted, and stays readable.
 func (b *Binder) mayRepeat(operands ...expr.Expr) error {
 	const nodesPerExpression = 4 // with its casts and implied comparisons
 	for _, e := range operands {
-		if expr.HasMoreNodes(e, mostRepeated+nodesPerExpression*b.expressions) {
+		if !b.stored && expr.HasMoreNodes(e, mostRepeated+nodesPerExpression*b.expressions) {
 			return pgerr.TooDeep()
 		}
 	}
