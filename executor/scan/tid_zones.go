@@ -50,7 +50,7 @@ func (s *spanBuilder) tidSpans(from, to uint64) (spans []kv.Span, rows int, ok b
 	}
 	cached := s.env.IndexCache.Shared(s.table.Storage(), maxTIDZoneBytes, func(int) any { return new(atomic.Pointer[tidZones]) }).(*atomic.Pointer[tidZones])
 	z := cached.Load()
-	if z != nil && z.snapshot > view.Snapshot() {
+	if z != nil && (z.snapshot > view.Snapshot() || !z.excludesMost(from, to)) {
 		return nil, 0, false, nil
 	}
 	if z != nil {
@@ -80,6 +80,17 @@ func (s *spanBuilder) tidSpans(from, to uint64) (spans []kv.Span, rows int, ok b
 		spans, rows = append(spans, span), rows+z.zoneRows
 	}
 	return mergeSpans(spans, false), rows, true, nil
+}
+
+// excludesMost reports whether at least half of the zones lie outside a range. With random keys none do, and a new map would be no better.
+func (z *tidZones) excludesMost(from, to uint64) bool {
+	outside := 0
+	for _, zone := range z.zones {
+		if zone.most < from || zone.least >= to {
+			outside++
+		}
+	}
+	return 2*outside >= len(z.zones)
 }
 
 // changedTIDs returns a span for each row with a number in [from, to) that was written after the zone map was made. few
