@@ -2,6 +2,7 @@ package incremental_test
 
 import (
 	"fmt"
+	"runtime/debug"
 	"testing"
 
 	"datapunk/internal/testsize"
@@ -11,6 +12,7 @@ import (
 // An insert allocates in proportion to the views of its table, and nothing for the views of others.
 func TestManyViews(t *testing.T) {
 	testsize.Slow(t)
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // a collection frees some circuits
 	n := nodetest.Start(t, "autovacuum=off")
 	n.Run("CREATE TABLE few (g int, v int); CREATE TABLE many (g int, v int)")
 	allocations := func(table string, views int) float64 {
