@@ -111,3 +111,15 @@ func TestRegistryFollowsChanges(t *testing.T) {
 		}
 	}
 }
+
+// There are 2⁴⁰ ways from the domain to the last type. Following each would not end.
+func TestNestedTypeUsers(t *testing.T) {
+	testsize.Slow(t)
+	s := newSite(t)
+	s.run("CREATE DOMAIN d AS int")
+	s.run("CREATE TYPE c0 AS (a d)")
+	for i := range 40 {
+		s.run("CREATE TYPE c%d AS (a c%d, b c%[2]d[])", i+1, i)
+	}
+	s.run("ALTER DOMAIN d ADD CHECK (value > 0)")
+}
