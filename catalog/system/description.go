@@ -97,10 +97,16 @@ func findComments(r *Rows, s *Source, key Key) {
 	if sub, restricted := s.key("objsubid"); restricted {
 		first, last = max(first, int(sub.Number)), min(last, int(sub.Number))
 	}
-	for sub := first; sub <= last; sub++ {
-		if c := s.Comment(desc.ID{Class: class, OID: key.OID(), Sub: int16(sub)}); c != nil && c.Text != "" {
+	add := func(on desc.ID) {
+		if c := s.Comment(on); c != nil && c.Text != "" {
 			r.Add(c.On.OID, c.On.Class, c.On.Sub, c.Text)
 		}
+	}
+	for sub := first; sub <= last; sub++ {
+		add(desc.ID{Class: class, OID: key.OID(), Sub: int16(sub)})
+	}
+	if first <= 0 && last >= 0 {
+		add(desc.ID{Class: desc.ClassLargeObject, OID: key.OID()}) // users choose these OIDs
 	}
 }
 
