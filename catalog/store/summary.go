@@ -23,6 +23,7 @@ type Summary struct {
 	Storages      [][2]uint32 `json:"storages,omitempty"`
 	Subscriptions bool        `json:"subscriptions,omitempty"` // that are enabled
 	TempSchemas   bool        `json:"tempschemas,omitempty"`
+	Dataflows     bool        `json:"dataflows,omitempty"` // of incremental views
 	// Features has the results of Store.Features for its objects.
 	Features [][2]string `json:"features,omitempty"`
 }
@@ -46,6 +47,7 @@ func (s *Store) summaryOf(st *state) *Summary {
 		}
 		switch o := o.(type) {
 		case *desc.Relation:
+			m.Dataflows = m.Dataflows || o.Dataflow != nil
 			spaces, storages = append(spaces, o.Space), append(storages, o.Storage)
 		case *desc.Extension:
 			m.Extensions = append(m.Extensions, &desc.Extension{OID: o.OID, Name: o.Name, Migrations: o.Migrations, NoDefaultGrants: o.NoDefaultGrants})

@@ -55,7 +55,7 @@ func objectRows(s ext.Session) (rows []ext.Row, err error) {
 
 // hasChecks reports whether an idle database has to be loaded for its health.
 func hasChecks(_ *desc.Database, m *store.Summary) bool {
-	return m.Subscriptions || m.HasExtension(func(installed *desc.Extension) bool {
+	return m.Subscriptions || m.Dataflows || m.HasExtension(func(installed *desc.Extension) bool {
 		e := ext.Find(installed.Name)
 		return e != nil && (e.Health != nil || e.Kinds != nil)
 	})

@@ -27,3 +27,20 @@ func TestManyViews(t *testing.T) {
 	}
 	n.Want("TABLE many49", "1|1050")
 }
+
+// The health check finds a stale view although its branch has not been used since the start.
+func TestStaleViewInIdleBranch(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t)
+	for i := range 10 { // with fewer, a start loads all
+		n.Run(fmt.Sprint("CREATE DATABASE tenant", i))
+	}
+	n.Run("CREATE ROLE ivo; CREATE TABLE s (a int)")
+	n.Run(view("m", "on", "SELECT a, count(*) FROM s GROUP BY a"))
+	n.Run("SELECT dolt_branch('x')")
+	branch := nodetest.Connect(t, n.URL("postgres", "postgres%2Fx"))
+	branch.Run("GRANT SELECT, TRIGGER ON s TO ivo; ALTER MATERIALIZED VIEW m OWNER TO ivo")
+	branch.Run("REVOKE ALL ON s FROM ivo")
+	n.Restart()
+	n.Want("SELECT count(*) FROM datapunk.health WHERE detail LIKE '%stale in database postgres/x%'", "1")
+}

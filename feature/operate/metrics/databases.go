@@ -16,7 +16,7 @@ import (
 const minDatabases = 10
 
 // activeDatabases returns the databases to read, and notes the others as idle. One whose catalog is not in memory is read only if it
-// has an extension with metrics of its own, or if the node's metrics need a database.
+// has incremental views or an extension with metrics of its own, or if the node's metrics need a database.
 func (x *exporter) activeDatabases() (active []string) {
 	hasMetrics := func(installed *desc.Extension) bool {
 		e := ext.Find(installed.Name)
@@ -24,7 +24,7 @@ func (x *exporter) activeDatabases() (active []string) {
 	}
 	idle := map[string]bool{}
 	engine.HostOf(x.host).Catalogs().Databases(func(d *desc.Database, m *store.Summary) bool {
-		idle[d.Name] = !m.HasExtension(hasMetrics)
+		idle[d.Name] = !m.Dataflows && !m.HasExtension(hasMetrics)
 		return false
 	})
 	all := x.host.Monitor().Databases()
