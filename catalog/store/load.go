@@ -74,7 +74,7 @@ func (s *Store) read(database types.OID) (*state, error) {
 	}
 	txn, end := kv.Begin(s.db, kv.TxnOptions{ReadOnly: true})
 	defer end()
-	st, err := s.readState(context.Background(), txn.LatestScan(spanOf(database), kv.ScanOptions{}), func(desc.Object) error { return nil })
+	st, err := s.readState(s.ctx, txn.LatestScan(spanOf(database), kv.ScanOptions{}), func(desc.Object) error { return nil })
 	if err != nil {
 		return nil, fmt.Errorf("reading the catalog of database %d: %w", database, err)
 	}

@@ -35,6 +35,7 @@ const (
 
 // Store holds the catalogs of all databases of a node. It implements catalog.Store.
 type Store struct {
+	ctx     context.Context // of loads, which no caller may cancel, since others wait for them
 	db      kv.DB
 	initial *state // the system objects, which every database has and none stores
 	builtin builtin
@@ -86,7 +87,7 @@ type builtin struct {
 // types.Builtins lacks.
 func Open(ctx context.Context, db kv.DB, system []desc.Object, domains ...*types.Type) (*Store, error) {
 	s := newStore(1)
-	s.db, s.initial = db, newState()
+	s.ctx, s.db, s.initial = context.WithoutCancel(ctx), db, newState()
 	s.version.Store(s.mu.version)
 	s.scopes, _ = kv.As[kv.ScopedDB](db)
 	s.builtin = builtin{map[types.OID]*types.Type{}, map[desc.Lookup]*types.Type{}}
