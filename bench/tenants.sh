@@ -52,12 +52,15 @@ idle() { # PORT
   show "$1" '% of a core while idle' "$(awk "BEGIN { printf \"%.1f\", ($(cpu "$1") - $before) / $seconds }")"
 }
 
-cold() { # PORT: the median time to connect to a database that has not been used since the start, and to read a row
-  echo 'SELECT name FROM t1 WHERE id = 1' >"$dir/first.sql"
-  show "$1" 'ms to connect and query a cold database' "$(for i in $(seq $((active + 1)) $((active + 21))); do
-    pgbench -h "$dir" -p "$1" -U postgres -n -C -t 1 -f "$dir/first.sql" "tenant$i" |
-      awk '/^latency average/ { print $4 }'
-  done | middle)"
+cold() { # PORT: the median time of psql to read a row of a database that has not been used since the start, and to do so again
+  local i began
+  for attempt in cold warm; do
+    show "$1" "ms for psql to query a $attempt database" "$(for i in $(seq $((active + 1)) $((active + 21))); do
+      began=$(date +%s%N)
+      "$pg/psql" -X -h "$dir" -p "$1" -U postgres -c 'SELECT name FROM t1 WHERE id = 1' "tenant$i" >/dev/null
+      echo "$(($(date +%s%N) - began))e-6"
+    done | middle)"
+  done
 }
 
 clients() { # PORT DATABASE...: the total rate of one client for each
