@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 	"text/tabwriter"
+	"time"
 
 	_ "datapunk/ext/contrib"
 	"datapunk/internal/testsize"
@@ -29,17 +30,18 @@ func TestGrowth(t *testing.T) {
 		t.Run(d.name, func(t *testing.T) {
 			count := min(n, cmp.Or(d.limit, math.MaxInt)/10)
 			var small, large []measurement // each node stops with its subtest
-			if !t.Run("n", func(t *testing.T) { small = measureAll(t, d, count) }) || !t.Run("10n", func(t *testing.T) { large = measureAll(t, d, 10*count) }) {
+			if !t.Run("n", func(t *testing.T) { small = measureAll(t, d, count, nil) }) ||
+				!t.Run("10n", func(t *testing.T) { large = measureAll(t, d, 10*count, small) }) {
 				return
 			}
 			var ratios []string
 			for i, before := range small {
-				after, limit := large[i], before.limit
-				objects, bytes := float64(after.objects)/float64(before.objects), float64(after.bytes)/float64(before.bytes)
-				if max(objects, bytes) > limit {
+				after := large[i]
+				if after.exceeds(before) {
 					t.Errorf("%s: %d allocations of %d bytes at %d, and %d of %d at %d; the limit is %g times", before.name,
-						before.objects, before.bytes, count, after.objects, after.bytes, 10*count, limit)
+						before.objects, before.bytes, count, after.objects, after.bytes, 10*count, before.limit)
 				}
+				objects, bytes := after.over(before.cost)
 				ratios = append(ratios, fmt.Sprintf("%.1f/%.1f", objects, bytes))
 			}
 			table.addColumn(d.name, small, ratios)
@@ -57,6 +59,16 @@ func allocated() cost {
 	return cost{m.Mallocs, m.TotalAlloc}
 }
 
+func (c cost) over(base cost) (objects, bytes float64) {
+	return float64(c.objects) / float64(base.objects), float64(c.bytes) / float64(base.bytes)
+}
+
+// exceeds reports whether a cost at 10 n is too high for that at n.
+func (c cost) exceeds(base measurement) bool {
+	objects, bytes := c.over(base.cost)
+	return max(objects, bytes) > base.limit
+}
+
 // measurement is the cost of an operation.
 type measurement struct {
 	name  string
@@ -71,40 +83,51 @@ type fixture struct {
 	app *nodetest.Conn
 }
 
-// measureAll measures all operations on a new node that has count objects of a dimension.
-func measureAll(t *testing.T, d dimension, count int) (list []measurement) {
+// measureAll measures all operations on a new node that has count objects of a dimension. base is nil, or the result for a tenth
+// of them.
+func measureAll(t *testing.T, d dimension, count int, base []measurement) (list []measurement) {
 	f := &fixture{Node: nodetest.Start(t, "autovacuum=off"), t: t}
 	f.Run(baseSchema)
 	f.create(d, count)
 	f.app = f.As("app")
+	add := func(name string, limit float64, run func(begin func())) {
+		tooHigh := func(c cost) bool { return base != nil && c.exceeds(base[len(list)]) }
+		list = append(list, measurement{name, limit, lowestCost(limit, run, tooHigh)})
+	}
 	for _, op := range operations {
 		if op.readsCatalogs {
-			list = append(list, measure(op.name+" after DDL", op.limit, func(begin func()) {
+			add(op.name+" after DDL", op.limit, func(begin func()) {
 				f.Run("CREATE TABLE unrelated (id int); DROP TABLE unrelated")
 				begin()
 				op.run(f)
-			}))
+			})
 		}
-		list = append(list, measure(op.name, op.limit, func(begin func()) { begin(); op.run(f) }))
+		add(op.name, op.limit, func(begin func()) { begin(); op.run(f) })
 	}
-	return append(list, measure("start", touchesAll, f.RestartAfter))
+	add("start", touchesAll, f.RestartAfter)
+	return list
 }
 
-// measure returns the cost of run from its call of begin. Under a tight limit it takes the lowest of several runs, which leaves
-// out first uses and background work.
-func measure(name string, limit float64, run func(begin func())) measurement {
-	runs := 1
-	if limit < touchesAll {
-		runs = 3
-	}
+// lowestCost returns the lowest cost of several calls of run, each from its call of begin. The counters also include first uses
+// and the node's background work, such as storing the summaries of new databases, which can outlast many calls. Those only add,
+// so a cost that is too high is measured again after pauses.
+func lowestCost(limit float64, run func(begin func()), tooHigh func(cost) bool) cost {
 	lowest := cost{math.MaxUint64, math.MaxUint64}
-	for range runs {
+	measure := func() {
 		var before cost
 		run(func() { before = allocated() })
 		after := allocated()
 		lowest = cost{min(lowest.objects, after.objects-before.objects), min(lowest.bytes, after.bytes-before.bytes)}
 	}
-	return measurement{name, limit, lowest}
+	if measure(); limit < touchesAll {
+		measure()
+		measure()
+	}
+	for pause := 10 * time.Millisecond; tooHigh(lowest) && pause < 3*time.Second; pause *= 2 {
+		time.Sleep(pause)
+		measure()
+	}
+	return lowest
 }
 
 func (f *fixture) create(d dimension, count int) {
