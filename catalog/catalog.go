@@ -110,9 +110,9 @@ type Store interface {
 	Await(ctx context.Context, version uint64) error
 	// Begin returns a Writer for a transaction, based on the latest snapshot.
 	Begin(database types.OID, txn kv.Txn) (Writer, error)
-	// Publisher decodes a prepared transaction's changes to a database (Writer.Changes). It returns a function that publishes
+	// Publisher decodes a prepared transaction's changes (Writer.Changes). It returns a function that publishes
 	// them, which must be called when the transaction commits.
-	Publisher(database types.OID, changes []byte) (func(kv.Timestamp), error)
+	Publisher(changes []byte) (func(kv.Timestamp), error)
 	// Clone copies the objects of a database for CREATE DATABASE. Each passes through renew, which assigns new storages to
 	// relations, and returns nil to omit an object. The snapshot may belong to another store.
 	Clone(ctx context.Context, txn kv.Txn, from Snapshot, to types.OID, renew func(desc.Object) (desc.Object, error)) error

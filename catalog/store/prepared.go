@@ -46,7 +46,7 @@ func (w *writer) Changes() ([]byte, error) {
 }
 
 // Publisher implements catalog.Store.
-func (s *Store) Publisher(database types.OID, changes []byte) (func(kv.Timestamp), error) {
+func (s *Store) Publisher(changes []byte) (func(kv.Timestamp), error) {
 	if changes == nil {
 		return func(kv.Timestamp) {}, nil
 	}

@@ -40,7 +40,7 @@ type entry struct {
 	lastUse   uint64
 	unusedAt  time.Time // when Expire first found it unused; zero before that
 	noClients time.Time // likewise, but loads do not reset it; see Idle
-	hadClient bool
+	hadClient bool      // within idleTimeout; unlike releases, it cannot be confused with the sessions of Idle's caller
 
 	transient map[types.OID]transientFields // of the relations, while the catalog is not loaded
 }

@@ -88,7 +88,7 @@ func Finish(ctx context.Context, env *Env, counts *tablestats.RowCounts, n *pg.T
 
 // commitPrepared commits a prepared transaction and does what its session would have done.
 func commitPrepared(ctx context.Context, env *Env, counts *tablestats.RowCounts, x kv.XID, state *State) error {
-	publish, err := env.Catalogs.Publisher(state.Database, state.Catalog)
+	publish, err := env.Catalogs.Publisher(state.Catalog)
 	if err != nil {
 		return err
 	}
