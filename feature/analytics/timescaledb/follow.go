@@ -12,6 +12,8 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/engine"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
+	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/safesql"
 )
@@ -140,8 +142,11 @@ func followIntegerNow(s ext.Session, c *ext.DDLCommand) error {
 	if len(renamed) == 0 {
 		return nil
 	}
-	for o := range c.After.All(desc.ClassRelation) {
-		table := o.(*desc.Relation)
+	for _, oid := range withIntegerNow(c.Before) { // whose memo, unlike that of After, can outlast the transaction
+		table := c.After.Relation(oid)
+		if table == nil {
+			continue
+		}
 		name, found := renamed[partition.Parameter(table.Options, partition.IntegerNowParameter)]
 		if !found {
 			continue
@@ -156,4 +161,22 @@ func followIntegerNow(s ext.Session, c *ext.DDLCommand) error {
 		}
 	}
 	return nil
+}
+
+// withIntegerNow lists the relations that have the parameter of set_integer_now_func.
+func withIntegerNow(c catalog.Snapshot) []types.OID {
+	type key struct{}
+	having := func(objects []desc.Object) (list []types.OID) {
+		for _, o := range objects {
+			if r := o.(*desc.Relation); partition.Parameter(r.Options, partition.IntegerNowParameter) != "" {
+				list = append(list, r.OID)
+			}
+		}
+		return list
+	}
+	return c.MemoIncremental(key{}, []types.OID{desc.ClassRelation}, func(previous any, removed, added []desc.Object) any {
+		old, _ := previous.([]types.OID)
+		gone := having(removed)
+		return append(sliceutil.Filter(old, func(oid types.OID) bool { return !slices.Contains(gone, oid) }), having(added)...)
+	}).([]types.OID)
 }
