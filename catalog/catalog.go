@@ -57,6 +57,9 @@ type Snapshot interface {
 	Role(types.OID) *desc.Role
 	// RelationNamed finds a relation in a schema.
 	RelationNamed(schema types.OID, name string) *desc.Relation
+	// SchemasWith returns the schemas that have a relation, type or routine of a name, in no particular order and perhaps repeatedly.
+	// It ignores array types, and the built-in types and functions that have no descriptors.
+	SchemasWith(name string) []types.OID
 	// OwningRelation returns the relation that owns the constraint, column default or rule with the given OID, or nil.
 	OwningRelation(types.OID) *desc.Relation
 	// HasConstraint reports whether any table or domain in a schema has a constraint with the given name.

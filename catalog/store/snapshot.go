@@ -128,6 +128,15 @@ func (s *snapshot) RelationNamed(schema types.OID, name string) *desc.Relation {
 	return r
 }
 
+// SchemasWith implements catalog.Snapshot.
+func (s *snapshot) SchemasWith(name string) (schemas []types.OID) {
+	s.noteUntracked()
+	for _, schema := range s.own.namesakes.In(name) {
+		schemas = append(schemas, schema)
+	}
+	return schemas
+}
+
 // Count implements catalog.Snapshot.
 func (s *snapshot) Count(class types.OID) int {
 	if class != desc.ClassProc { // whose number only decides how the registry of functions is built

@@ -18,14 +18,15 @@ import (
 type state struct {
 	objects     objectMap
 	names       hamt.Map[desc.Lookup, desc.Object]
-	dependents  hamt.Groups[desc.ID, desc.ID, int32]   // counts the dependencies on an object, with Sub 0, by dependent
-	roles       hamt.Groups[types.OID, desc.ID, int32] // counts the mentions of a role, by object
-	typed       hamt.Map[types.OID, desc.Object]       // maps a type, row type or array of either to its descriptor
-	holders     hamt.Map[types.OID, types.OID]         // the relations of constraints, defaults and rules
-	stored      hamt.Map[uint32, *desc.Relation]       // tables by their storages
-	constraints hamt.Map[desc.Lookup, int]             // number of constraints with each schema and name
-	parting     []*desc.Relation                       // see noteParting
-	bytes       int64                                  // the estimated memory of the objects that are not built in
+	namesakes   hamt.Groups[string, desc.ID, types.OID] // the schemas of relations, types and routines, by name
+	dependents  hamt.Groups[desc.ID, desc.ID, int32]    // counts the dependencies on an object, with Sub 0, by dependent
+	roles       hamt.Groups[types.OID, desc.ID, int32]  // counts the mentions of a role, by object
+	typed       hamt.Map[types.OID, desc.Object]        // maps a type, row type or array of either to its descriptor
+	holders     hamt.Map[types.OID, types.OID]          // the relations of constraints, defaults and rules
+	stored      hamt.Map[uint32, *desc.Relation]        // tables by their storages
+	constraints hamt.Map[desc.Lookup, int]              // number of constraints with each schema and name
+	parting     []*desc.Relation                        // see noteParting
+	bytes       int64                                   // the estimated memory of the objects that are not built in
 
 	stamps           hamt.Map[types.OID, uint64]      // of relations and types; see noteChange
 	overloads        hamt.Map[routineName, overloads] // likewise, of routines
@@ -50,8 +51,8 @@ func newState() *state {
 
 // clone copies a state.
 func (st *state) clone() *state {
-	c := &state{objects: st.objects.clone(), names: st.names.Clone(), dependents: st.dependents.Clone(), roles: st.roles.Clone(),
-		typed: st.typed.Clone(), holders: st.holders.Clone(), stored: st.stored.Clone(), constraints: st.constraints.Clone(),
+	c := &state{objects: st.objects.clone(), names: st.names.Clone(), namesakes: st.namesakes.Clone(), dependents: st.dependents.Clone(),
+		roles: st.roles.Clone(), typed: st.typed.Clone(), holders: st.holders.Clone(), stored: st.stored.Clone(), constraints: st.constraints.Clone(),
 		parting: st.parting, bytes: st.bytes,
 		stamps: st.stamps.Clone(), overloads: st.overloads.Clone(), routinesAndTypes: st.routinesAndTypes, epoch: st.epoch,
 		types: st.types, known: st.known, definitions: st.definitions}
@@ -91,6 +92,12 @@ func (st *state) replace(id desc.ID, o desc.Object) {
 	}
 	st.nameBuiltinSchema(old)
 	st.nameBuiltinSchema(o)
+
+	if was, now := nameInSchema(old), nameInSchema(o); was != now {
+		if st.namesakes.Delete(was.Name, id); now.Name != "" {
+			st.namesakes.Set(now.Name, id, now.Namespace)
+		}
+	}
 
 	// A relation may have thousands of these, of which a change affects few.
 	eachChange(dependenciesOf(old), dependenciesOf(o), func(on desc.ID, by int) { count(&st.dependents, on, id, by) })
@@ -144,6 +151,17 @@ func (st *state) unindex(old desc.Object) {
 		}
 		st.noteParting(r, nil)
 	}
+}
+
+// nameInSchema returns the schema and name of a relation, type or routine, and zero for anything else.
+func nameInSchema(o desc.Object) desc.Lookup {
+	switch o := o.(type) {
+	case *desc.Relation, *desc.Type:
+		return o.Lookup()
+	case *desc.Function:
+		return desc.Lookup{Namespace: o.Schema, Name: o.Name}
+	}
+	return desc.Lookup{}
 }
 
 // eachChange calls fn with -1 for the elements of old and with 1 for those of now, except for their common prefix and suffix.

@@ -75,7 +75,7 @@ func classes() Table {
 	}
 	t.Find["relname"] = func(r *Rows, s *Source, key Key) {
 		findToast(r, s, key.Text)
-		for schema := range s.Schemas("relnamespace") {
+		for _, schema := range s.Schemas("relnamespace", key.Text) {
 			if rel := s.RelationNamed(schema, key.Text); rel != nil {
 				addClass(r, s, rel)
 			}

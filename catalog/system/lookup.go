@@ -2,7 +2,6 @@ package system
 
 import (
 	"encoding/binary"
-	"iter"
 	"math"
 	"slices"
 
@@ -38,19 +37,15 @@ func (s *Source) key(column string) (Key, bool) {
 	return Key{}, false
 }
 
-// Schemas lists the schemas in which a lookup by name has to search. column holds the schema of a row.
-func (s *Source) Schemas(column string) iter.Seq[types.OID] {
-	return func(yield func(types.OID) bool) {
-		if key, ok := s.key(column); ok {
-			yield(key.OID())
-			return
-		}
-		for o := range s.All(desc.ClassSchema) {
-			if !yield(o.ID().OID) {
-				return
-			}
-		}
+// Schemas lists the schemas in which a lookup has to search for a relation, type or routine, in order of OID. column holds the
+// schema of a row.
+func (s *Source) Schemas(column, name string) []types.OID {
+	if key, ok := s.key(column); ok {
+		return []types.OID{key.OID()}
 	}
+	list := append(s.SchemasWith(name), types.PgCatalog, InformationSchema)
+	slices.Sort(list)
+	return slices.Compact(list)
 }
 
 // ExtraIndex describes a lookup for which PostgreSQL has no index on a system catalog, or returns nil. No catalog lists it.

@@ -43,22 +43,16 @@ func typesTable() Table {
 				addType(r, s, t)
 			}
 		}, "typname": func(r *Rows, s *Source, key Key) {
-			for schema := range s.Schemas("typnamespace") {
+			for _, schema := range s.Schemas("typnamespace", key.Text) {
 				if t := s.TypeNamed(schema, key.Text); t != nil {
 					addType(r, s, t)
 				}
 			}
 		}},
-		Finds: map[string]func(*Source, Key) bool{"typname": func(s *Source, key Key) bool {
-			_, qualified := s.key("typnamespace")
-			// The name of an array type does not always lead to its element.
-			return !strings.HasPrefix(key.Text, "_") && (qualified || s.Count(desc.ClassSchema) <= maxTypeSchemas)
+		Finds: map[string]func(*Source, Key) bool{"typname": func(_ *Source, key Key) bool {
+			return !strings.HasPrefix(key.Text, "_") // the name of an array type does not always lead to its element
 		}}}
 }
-
-// maxTypeSchemas is the number of schemas up to which each is searched for the name of a type. Drivers look up dozens of names on
-// each new connection, for which a hash index is then cheaper.
-const maxTypeSchemas = 1000
 
 // addWithArray adds a user's type and its array.
 func addWithArray(r *Rows, s *Source, oid types.OID) {

@@ -2,6 +2,7 @@ package growth
 
 import (
 	"io"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -145,5 +146,26 @@ func compareLookups(t *testing.T, tables *system.Catalog, snapshot catalog.Snaps
 			t.Errorf("level %s: %s by columns %v = %q:\n got %q\nwant %q", snapshot.Level(), rel.Name, columns, key, got, want[key])
 			return
 		}
+	}
+}
+
+// A lookup by name alone does not depend on the number of schemas, even beyond those that TestGrowth has by default.
+func TestNameLookupWithManySchemas(t *testing.T) {
+	testsize.Slow(t)
+	n := nodetest.Start(t, "autovacuum=off")
+	bytes := func() uint64 {
+		lowest := uint64(math.MaxUint64)
+		for range 5 {
+			n.Run("CREATE TABLE unrelated (id int); DROP TABLE unrelated")
+			before := allocated()
+			n.Want("SELECT count(*) FROM pg_type WHERE typname IN ('int4', 'sql_identifier', 'pg_class')", "3")
+			lowest = min(lowest, allocated().bytes-before.bytes)
+		}
+		return lowest
+	}
+	few := bytes()
+	n.Run("DO $$ BEGIN FOR i IN 1..1100 LOOP EXECUTE format('CREATE SCHEMA s%s CREATE TABLE items ()', i); END LOOP; END $$")
+	if many := bytes(); many > touchesOne*few {
+		t.Errorf("%d bytes with many schemas, and %d with few", many, few)
 	}
 }

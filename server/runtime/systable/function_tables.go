@@ -37,7 +37,7 @@ func FunctionTables(functions *function.Registry) []system.Table {
 				}
 				registry := routine.Registry(functions, s)
 				var users []*function.Func
-				for schema := range s.Schemas("pronamespace") {
+				for _, schema := range s.Schemas("pronamespace", key.Text) {
 					users = append(users, registry.NamedIn(schema, key.Text)...)
 				}
 				slices.SortFunc(users, func(a, b *function.Func) int { return cmp.Compare(a.OID, b.OID) })
