@@ -48,7 +48,7 @@ type Snapshot interface {
 	// columns.
 	Dependents(desc.ID) []desc.ID
 	// Mentioning returns the local and shared objects whose desc.MentionedRoles include a role, in order of OID. If
-	// classes are given, it returns only their objects.
+	// classes are given, it returns only their objects. A system relation has the columns of all compatibility levels.
 	Mentioning(role types.OID, classes ...types.OID) []desc.Object
 
 	// Relation, Schema and Role are typed shorthands for Get.

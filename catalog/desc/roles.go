@@ -34,6 +34,7 @@ func rolesOf(o Object, all bool) (roles []types.OID) {
 			break
 		}
 		add(o.Owner, o.Grants)
+		o = o.WithAllColumns()
 		for n := range o.Numbers() {
 			if grants := o.ColumnGrants(n); grants != nil {
 				add(0, grants)

@@ -82,23 +82,10 @@ func granted(system, stored *desc.Relation) *desc.Relation {
 	return r
 }
 
-// allColumns returns the stored form of a system relation: a copy that has the columns of all its shapes, for their privileges.
-func allColumns(system *desc.Relation) *desc.Relation {
-	r := system.Clone()
-	for _, shape := range system.Shapes {
-		for _, c := range shape.Columns {
-			if n, _ := r.Column(c.Name); n == 0 {
-				r.Columns = append(r.Columns, c)
-			}
-		}
-	}
-	return r
-}
-
-// storedForm returns the descriptor that is written for an object.
+// storedForm returns the descriptor that is written for an object. It has the privileges of all levels.
 func storedForm(o desc.Object) desc.Object {
-	if r, ok := o.(*desc.Relation); ok && r.Shapes != nil {
-		return allColumns(r)
+	if r, ok := o.(*desc.Relation); ok {
+		return r.WithAllColumns()
 	}
 	return o
 }

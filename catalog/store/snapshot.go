@@ -99,7 +99,7 @@ func (s *snapshot) Mentioning(role types.OID, classes ...types.OID) (list []desc
 			continue
 		}
 		for id := range st.roles.In(role) {
-			if o := s.shaped(st.objects.at(id)); o != nil && (classes == nil || slices.Contains(classes, id.Class)) {
+			if o := storedForm(st.objects.at(id)); o != nil && (classes == nil || slices.Contains(classes, id.Class)) {
 				list = append(list, o)
 			}
 		}

@@ -83,6 +83,9 @@ func (x grantDDL) grantOn(id desc.ID, u *logical.Grant) error {
 			return nil // retention has dropped it
 		}
 	case *desc.Relation:
+		if u.Revoke && len(u.Columns) == 0 { // also from the columns that a system relation has only at other levels
+			o = x.Writer.Snapshot().At(compat.PG15).Relation(o.OID).WithAllColumns()
+		}
 		if err := x.grantRelation(o, u); err != nil || !u.Revoke {
 			return err
 		}

@@ -89,6 +89,21 @@ func TestCatalogsAcrossLevels(t *testing.T) {
 	t.Run("restart", func(t *testing.T) { check(t, servertest.StartAt(t, dir)) })
 }
 
+// A privilege on a column of a system relation counts at the levels that lack the column too.
+func TestRoleWithPrivilegeOnLaterColumn(t *testing.T) {
+	url := servertest.Start(t)
+	old, latest := servertest.Connect(t, url), atLevel(t, url, compat.PG18)
+	for _, conn := range []*pgx.Conn{old, latest} {
+		for _, revoke := range []string{"DROP OWNED BY reader", "REVOKE ALL ON pg_subscription FROM reader"} {
+			servertest.Exec(t, latest, "CREATE ROLE reader", "GRANT SELECT (suborigin) ON pg_subscription TO reader")
+			servertest.WantOutput(t, conn, "DROP ROLE reader", "2BP01")
+			servertest.Exec(t, conn, revoke)
+			servertest.WantOutput(t, latest, "SELECT attacl::text ~ 'reader' FROM pg_attribute WHERE attname = 'suborigin'", "f")
+			servertest.Exec(t, conn, "DROP ROLE reader")
+		}
+	}
+}
+
 // NOT NULL means the same at every level, whichever level declared it.
 func TestNotNullAcrossLevels(t *testing.T) {
 	url := servertest.Start(t)
