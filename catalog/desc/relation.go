@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"datapunk/catalog/token"
 	"datapunk/internal/compat"
 	"datapunk/types"
 )
@@ -479,9 +478,6 @@ func (r *Relation) Needs() []Need {
 		}
 		if !c.Dropped && c.Collation >= FirstUser {
 			needs = append(needs, Need{On: ID{Class: ClassCollation, OID: c.Collation}, Sub: int16(i + 1)})
-		}
-		for _, oid := range token.Relations(c.Default) {
-			needs = append(needs, Need{On: ID{Class: ClassRelation, OID: oid}, Sub: int16(i + 1)})
 		}
 		needs = appendParts(needs, c.Default)
 	}

@@ -137,9 +137,6 @@ func (t *Type) Needs() []Need {
 		needs = append(needs, Need{On: ID{Class: ClassType, OID: d.Base}})
 	}
 	needs = appendUserDependencies(needs, ClassCollation, d.Collation)
-	for _, oid := range token.Relations(d.Default) {
-		needs = append(needs, Need{On: ID{Class: ClassRelation, OID: oid}})
-	}
 	needs = appendParts(needs, d.Default)
 	for _, c := range d.Checks {
 		needs = appendParts(needs, c.Expr)
@@ -192,13 +189,13 @@ var partClasses = [256]types.OID{
 	token.Relabel: ClassType, token.ImpliedRelabel: ClassType, token.TextCast: ClassType, token.ImpliedTextCast: ClassType,
 }
 
-// registries maps the reg* types to the class of the object that a constant references. token.Relations handles regclass.
-var registries = map[types.OID]types.OID{24: ClassProc, 2202: ClassProc, 2203: ClassOperator, 2204: ClassOperator, 2206: ClassType,
-	4191: ClassCollation, 3734: ClassTSConfig, 3769: ClassTSDictionary}
+// registries maps the reg* types to the class of the object that a constant references.
+var registries = map[types.OID]types.OID{24: ClassProc, 2202: ClassProc, 2203: ClassOperator, 2204: ClassOperator,
+	2205: ClassRelation, 2206: ClassType, 4191: ClassCollation, 3734: ClassTSConfig, 3769: ClassTSDictionary}
 
-// MentionedParts returns the distinct user-defined objects, other than relations, and the composite attributes that a stored
-// expression references. It makes a single pass over the text, because every change to a table calls it for all the table's
-// expressions.
+// MentionedParts returns the distinct user-defined objects and the composite attributes that a stored expression references. Of
+// relations it has only those that constants name, as in nextval('s'). It makes a single pass over the text, because every change
+// to a table calls it for all the table's expressions.
 func MentionedParts(stored string) (list []ID) {
 	add := func(class, oid types.OID, sub int16) {
 		if id := (ID{Class: class, OID: oid, Sub: sub}); class != 0 && oid >= FirstUser && !slices.Contains(list, id) {

@@ -137,6 +137,9 @@ func depends() Table {
 				}
 				exprs += k.Expr
 			}
+			for _, on := range named(exprs) {
+				add(r, self, on, 'n')
+			}
 			simple := len(columns) > 0
 			columns = append(columns, mentioned(exprs)...)
 			slices.Sort(columns)
@@ -149,12 +152,17 @@ func depends() Table {
 		}
 		if c.Partition != nil {
 			var columns []int16
+			var exprs string
 			for _, k := range c.Partition.Keys {
 				if k.Column != 0 {
 					columns = append(columns, k.Column)
 				}
-				columns = append(columns, mentioned(k.Expr)...)
+				exprs += k.Expr
 			}
+			for _, on := range named(exprs) {
+				add(r, self, on, 'n')
+			}
+			columns = append(columns, mentioned(exprs)...)
 			slices.Sort(columns)
 			for _, n := range slices.Compact(columns) {
 				add(r, column(c.OID, n), self, 'i')
@@ -206,7 +214,12 @@ func depends() Table {
 	other := func(r *dependencies, s *Source, o desc.Object) {
 		switch t := o.(type) {
 		case *desc.Type:
-			for _, n := range t.Needs() {
+			bare := t
+			if t.Domain != nil { // its constraints have their own rows, by which pg_dump breaks cycles
+				bare = t.Clone()
+				bare.Domain.Checks = nil
+			}
+			for _, n := range bare.Needs() {
 				add(r, t.ID(), n.On, byte(n.Deptype()))
 			}
 			add(r, object(desc.ClassType, t.Array), t.ID(), 'i')
@@ -214,8 +227,13 @@ func depends() Table {
 				if listsNotNull(s, t) {
 					add(r, object(desc.ClassConstraint, t.OID), t.ID(), 'a')
 				}
-				for i := range t.Domain.Checks {
-					add(r, object(desc.ClassConstraint, t.Domain.Checks[i].OID), t.ID(), 'a')
+				for _, k := range t.Domain.Checks {
+					add(r, object(desc.ClassConstraint, k.OID), t.ID(), 'a')
+					for _, on := range desc.MentionedParts(k.Expr) {
+						if on != t.ID() {
+							add(r, object(desc.ClassConstraint, k.OID), on, 'n')
+						}
+					}
 				}
 			}
 			if t.Range != nil {

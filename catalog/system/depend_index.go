@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	"datapunk/catalog/desc"
-	"datapunk/catalog/token"
 	"datapunk/internal/compat"
 	"datapunk/types"
 )
@@ -93,7 +92,6 @@ func (t *dependTable) on(s *Source, oid types.OID) (rows dependencies, ok bool) 
 		return nil, false
 	}
 	ids := append(s.Dependents(rel.ID()), rel.ID())
-	ids = append(ids, checksNaming(s)[oid]...)
 	slices.SortFunc(ids, func(a, b desc.ID) int { return cmp.Or(cmp.Compare(a.OID, b.OID), cmp.Compare(a.Class, b.Class)) })
 	for _, id := range slices.CompactFunc(ids, func(a, b desc.ID) bool { return a.OID == b.OID && a.Class == b.Class }) {
 		switch o := s.Get(id.Class, id.OID).(type) {
@@ -105,24 +103,6 @@ func (t *dependTable) on(s *Source, oid types.OID) (rows dependencies, ok bool) 
 		}
 	}
 	return rows, true
-}
-
-type checksNamingKey struct{}
-
-// checksNaming maps relations to the tables whose CHECK constraints name them. Snapshot.Dependents does not know those.
-func checksNaming(s *Source) map[types.OID][]desc.ID {
-	return s.Memo(checksNamingKey{}, func() any {
-		tables := map[types.OID][]desc.ID{}
-		for o := range s.All(desc.ClassRelation) {
-			r := o.(*desc.Relation)
-			for i := range r.Checks {
-				for _, named := range token.Relations(r.Checks[i].Expr) {
-					tables[named] = append(tables[named], r.ID())
-				}
-			}
-		}
-		return tables
-	}).(map[types.OID][]desc.ID)
 }
 
 // of returns the rows of a snapshot.

@@ -8,7 +8,6 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
-	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
@@ -290,11 +289,13 @@ func (d *dropSet) visit(o dropTarget) error {
 	if d.x.object(o.id) == nil {
 		return nil
 	}
-	if r := d.x.Writer.Snapshot().Relation(o.id.OID); o.id.Class == desc.ClassRelation && r != nil && r.Index != nil && d.seen[desc.ID{Class: desc.ClassRelation, OID: r.Index.Table}] {
-		d.list = append(d.list, o) // the index's dependents also depend on its table
-		return nil
-	}
 	next := d.dependents(o.id, d.withImplicitTypes(o.id))
+	if r := d.x.Writer.Snapshot().Relation(o.id.OID); o.id.Class == desc.ClassRelation && r != nil && r.Index != nil && d.seen[desc.ID{Class: desc.ClassRelation, OID: r.Index.Table}] {
+		// Only what names the index in a constant does not also depend on its table.
+		next = slices.DeleteFunc(next, func(n dropTarget) bool {
+			return n.automatic || n.table != nil && slices.ContainsFunc(n.table.ForeignKeys, func(f desc.ForeignKey) bool { return f.Index == r.OID })
+		})
+	}
 	if e, ok := d.x.object(o.id).(*desc.Extension); ok {
 		for _, id := range slices.Backward(e.Members) {
 			next = append(next, dropTarget{id: id, cause: o.id, automatic: true})
@@ -447,7 +448,7 @@ var expressionClasses = []types.OID{desc.ClassType, desc.ClassProc, desc.ClassCo
 func dependentTableParts(other desc.Object, on desc.ID) []dropTarget {
 	whole, automatic := false, false
 	r, table := other.(*desc.Relation)
-	table = table && (r.Kind == desc.Table || r.Kind == desc.CompositeRel)
+	table = table && (r.Kind == desc.Table || r.Kind == desc.ForeignTable || r.Kind == desc.CompositeRel)
 	for _, n := range other.Needs() {
 		if n.On.Class != on.Class || n.On.OID != on.OID || on.Sub != 0 && n.On.Sub != on.Sub {
 			continue
@@ -459,7 +460,7 @@ func dependentTableParts(other desc.Object, on desc.ID) []dropTarget {
 		whole = whole || !table || on.Class != desc.ClassRelation && !slices.Contains(expressionClasses, on.Class) || automatic
 	}
 	if t, ok := other.(*desc.Type); ok && t.Domain != nil {
-		if list := checksNaming(t.Domain.Checks, on); len(list) > 0 && t.Domain.Base != on.OID {
+		if list := checksNaming(t.Domain.Checks, on); len(list) > 0 && t.Domain.Base != on.OID && !mentionsObject(t.Domain.Default, on) {
 			return list
 		}
 	}
@@ -485,16 +486,10 @@ func dependentTableParts(other desc.Object, on desc.ID) []dropTarget {
 			list = append(list, dropTarget{id: desc.ID{Class: desc.ClassConstraint, OID: rootForeignKey(r, f)}, table: r, cause: on})
 		}
 	}
-	for i := range r.Columns {
-		if c := &r.Columns[i]; on.Sub == 0 && slices.Contains(token.Relations(c.Default), on.OID) {
-			list = append(list, dropTarget{id: desc.ID{Class: desc.ClassAttrdef, OID: c.DefaultOID}, table: r, cause: on})
-		}
-	}
 	return list
 }
 
-// partitionKeyUses reports whether a table's partition key uses a type or function, so that the table must be dropped
-// with it.
+// partitionKeyUses reports whether a table's partition key uses an object, so that the table must be dropped with it.
 func partitionKeyUses(r *desc.Relation, on desc.ID) bool {
 	return r.Partition != nil && slices.ContainsFunc(r.Partition.Keys, func(k desc.PartitionKey) bool {
 		for i := range r.Columns {

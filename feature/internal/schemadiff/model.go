@@ -248,11 +248,7 @@ func needed(needs []desc.Need) []desc.ID {
 
 // mentioned lists what a stored expression over a relation depends on.
 func mentioned(stored string, relation types.OID) []desc.ID {
-	ids := desc.MentionedParts(stored)
-	for _, oid := range token.Relations(stored) {
-		ids = append(ids, relationID(oid))
-	}
-	return append(ids, columnIDs(relation, token.Columns(stored))...)
+	return append(desc.MentionedParts(stored), columnIDs(relation, token.Columns(stored))...)
 }
 
 func columnID(relation types.OID, number int16) desc.ID {
