@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/internal/sliceutil"
 	"datapunk/types"
 )
 
@@ -15,7 +16,7 @@ type Change struct {
 	// Object is the main object that has changed, and Owner its owner, or 0.
 	Object string
 	Owner  types.OID
-	// Before and After are the scripts of the changed objects. For a large table they may have only its changed parts.
+	// Before and After are the scripts of the changed objects.
 	Before, After string
 	// Undo restores the definitions. It is empty if that takes a secret.
 	Undo string
@@ -42,7 +43,7 @@ func Affected(c *ext.DDLCommand) (scope []desc.ID, permanent bool) {
 }
 
 // Describe compares some descriptors before and after a statement. Its cost depends on them and their dependents, not on the catalog.
-func Describe(s ext.Session, c *ext.DDLCommand, scope []desc.ID) (change Change, err error) {
+func Describe(s ext.Session, c *ext.DDLCommand, scope []desc.ID, cache *PartCache) (change Change, err error) {
 	scope, omitted := narrow(c, scope)
 	if len(scope) == 0 {
 		return change, nil
@@ -62,7 +63,9 @@ func Describe(s ext.Session, c *ext.DDLCommand, scope []desc.ID) (change Change,
 		}
 		var summary Change
 		if first { // before the plan, which adjusts some attributes
-			summary = summarize(before, after)
+			if summary, err = summarize(before, after, cache); err != nil {
+				return change, err
+			}
 		}
 		undo, err := compare(after, before, true)
 		if err != nil {
@@ -114,7 +117,7 @@ func (p *planner) rebuilt(o *object) bool {
 }
 
 // summarize finds the descriptors whose objects differ, and the main one among them.
-func summarize(before, after *model) (change Change) {
+func summarize(before, after *model, cache *PartCache) (change Change, err error) {
 	differs := map[desc.ID]bool{}
 	var main *object
 	best := 0
@@ -133,8 +136,10 @@ func summarize(before, after *model) (change Change) {
 	if main != nil {
 		change.Object, change.Owner = main.label, main.owner
 	}
-	change.Before, change.After = mask(before.changedScript(differs, after)), mask(after.changedScript(differs, before))
-	return change
+	if change.Before, err = before.scriptOf(differs, cache); err == nil {
+		change.After, err = after.scriptOf(differs, cache)
+	}
+	return change, err
 }
 
 // prominence ranks objects by how likely a statement that changes several of them has named them.
@@ -156,10 +161,12 @@ func (m *model) hasEqual(o *object) bool {
 	return own != nil && own.key == o.key && own.fingerprint() == o.fingerprint()
 }
 
-// changedScript returns the script of some descriptors. Of a table with omitted parts it creates only those that differ from
-// another model.
-func (m *model) changedScript(descriptors map[desc.ID]bool, other *model) string {
-	to := m.filtered(func(o *object) bool { return descriptors[o.source.ID()] })
-	from := to.filtered(func(o *object) bool { return m.omitted.tables[o.source.ID()] && other.hasEqual(o) })
-	return to.scriptFrom(from)
+// scriptOf returns the whole script of some descriptors, including the parts that the model omits, with secrets masked.
+func (m *model) scriptOf(descriptors map[desc.ID]bool, cache *PartCache) (string, error) {
+	scope := sliceutil.Filter(m.scope, func(id desc.ID) bool { return descriptors[id] })
+	if large := sliceutil.Filter(scope, func(id desc.ID) bool { return m.omitted.tables[id] }); len(large) > 0 {
+		script, err := cache.script(m, scope, large)
+		return mask(script), err
+	}
+	return mask(m.filtered(func(o *object) bool { return descriptors[o.source.ID()] }).script("")), nil
 }

@@ -20,14 +20,22 @@ type column struct {
 	derived bool
 	// castTarget is the type for USING. It has no modifier, since an explicit cast would truncate values without an error.
 	castTarget string
+	// listing is its definition in the create statement of its relation, if that has it.
+	listing string
 }
 
 // columns adds the columns of a relation, and returns their definitions for its create statement.
 func (m *model) columns(r *desc.Relation, of *object) (definitions []string) {
 	for i := range r.Columns {
-		if c := &r.Columns[i]; !c.Dropped && !m.omitted.has(columnID(r.OID, int16(i+1))) {
-			if o, definition := m.column(r, int16(i+1), of); o.inlined && !o.column.derived && (r.Bound != nil || !c.Foreign) {
-				definitions = append(definitions, definition)
+		switch c, id := &r.Columns[i], columnID(r.OID, int16(i+1)); {
+		case c.Dropped:
+		case m.omits(r, id):
+			if part := m.omitted.parts[id]; part != nil && part.listing != "" {
+				definitions = append(definitions, part.listing)
+			}
+		default:
+			if o, definition := m.column(r, id.Sub, of); o.inlined && !o.column.derived && (r.Bound != nil || !c.Foreign) {
+				o.column.listing, definitions = definition, append(definitions, definition)
 			}
 		}
 	}

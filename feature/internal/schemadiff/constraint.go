@@ -32,7 +32,7 @@ func (m *model) addConstraint(r *desc.Relation, oid types.OID, name string, rank
 
 func (m *model) constraints(r *desc.Relation) {
 	for _, c := range r.Checks {
-		if m.omitted.has(constraintID(c.OID)) {
+		if m.omits(r, constraintID(c.OID)) {
 			continue
 		}
 		o := m.addConstraint(r, c.OID, c.Name, constraintRank, true)
@@ -61,7 +61,7 @@ func (m *model) constraints(r *desc.Relation) {
 		}
 	}
 	for _, f := range r.ForeignKeys {
-		if f.Guard || m.omitted.has(constraintID(f.OID)) {
+		if f.Guard || m.omits(r, constraintID(f.OID)) {
 			continue
 		}
 		o := m.addConstraint(r, f.OID, f.Name, foreignKeyRank, true)

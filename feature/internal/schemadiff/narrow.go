@@ -1,6 +1,8 @@
 package schemadiff
 
 import (
+	"iter"
+	"maps"
 	"reflect"
 	"slices"
 
@@ -11,17 +13,26 @@ import (
 )
 
 // Printing a table takes far longer than comparing its descriptors. So Describe first leaves out the columns, constraints and
-// policies of large tables that a statement has not changed, and reads them only if that turns out not to suffice.
+// policies of large tables that a statement has not changed, and reads them only if that turns out not to suffice. The scripts
+// of such tables come from a PartCache.
 
 // manyParts is the number of unchanged parts from which a table counts as large.
 const manyParts = 32
 
 // partSet is a set of parts of tables. The zero value is empty.
 type partSet struct {
-	parts, tables map[desc.ID]bool
+	tables map[desc.ID]bool
+	parts  map[desc.ID]*printedPart // nil values in a model that is only compared
 }
 
-func (s partSet) has(part desc.ID) bool { return s.parts[part] }
+// omits reports whether a part of a table is not to be read. If it was printed before, the model gets its statements.
+func (m *model) omits(table *desc.Relation, id desc.ID) bool {
+	part, omitted := m.omitted.parts[id]
+	if part != nil {
+		m.addPrinted(table, part)
+	}
+	return omitted
+}
 
 // narrow returns the scope without the tables whose definitions have not changed, and the parts to omit from the others.
 func narrow(c *ext.DDLCommand, scope []desc.ID) (rest []desc.ID, omitted partSet) {
@@ -45,7 +56,7 @@ func narrow(c *ext.DDLCommand, scope []desc.ID) (rest []desc.ID, omitted partSet
 		if parts := unchangedParts(c, old, now); len(parts) >= manyParts {
 			maputil.Put(&omitted.tables, id, true)
 			for _, part := range parts {
-				maputil.Put(&omitted.parts, part, true)
+				maputil.Put(&omitted.parts, part, nil)
 			}
 		}
 	}
@@ -60,32 +71,42 @@ func switchesKeyTriggers(old, now *desc.Relation) bool {
 	return reflect.DeepEqual(&switched, now)
 }
 
-// unchangedParts lists the parts that two versions of a table have in common, except those whose definitions depend on the
-// descriptors of parents, indexes or sequences.
+// independentParts iterates over the columns, constraints and policies of a table, each with a pointer to its descriptor, except
+// those whose definitions depend on the descriptors of parents, indexes or sequences.
+func independentParts(r *desc.Relation) iter.Seq2[desc.ID, any] {
+	return func(yield func(desc.ID, any) bool) {
+		for i := range r.Columns {
+			if c := &r.Columns[i]; !c.Dropped && c.Inherited == 0 && c.Identity == 0 && !yield(columnID(r.OID, int16(i+1)), c) {
+				return
+			}
+		}
+		for i := range r.Checks {
+			if k := &r.Checks[i]; k.Inherited == 0 && !yield(constraintID(k.OID), k) {
+				return
+			}
+		}
+		for i := range r.ForeignKeys {
+			if f := &r.ForeignKeys[i]; f.Parent == 0 && !f.Guard && !yield(constraintID(f.OID), f) {
+				return
+			}
+		}
+		for i := range r.Policies {
+			if p := &r.Policies[i]; !yield(policyID(p.OID), p) {
+				return
+			}
+		}
+	}
+}
+
+// unchangedParts lists the independent parts that two versions of a table have in common.
 func unchangedParts(c *ext.DDLCommand, old, now *desc.Relation) (parts []desc.ID) {
-	add := func(id desc.ID, own bool) {
-		if own && c.Before.Comment(id) == c.After.Comment(id) {
+	before := maps.Collect(independentParts(old))
+	for id, part := range independentParts(now) {
+		if reflect.DeepEqual(before[id], part) && c.Before.Comment(id) == c.After.Comment(id) {
 			parts = append(parts, id)
 		}
 	}
-	for i := range min(len(old.Columns), len(now.Columns)) {
-		a, b := &old.Columns[i], &now.Columns[i]
-		add(columnID(now.OID, int16(i+1)), !b.Dropped && b.Inherited == 0 && b.Identity == 0 && reflect.DeepEqual(a, b))
-	}
-	eachCommon(old.Checks, now.Checks, func(k *desc.Check) { add(constraintID(k.OID), k.Inherited == 0) })
-	eachCommon(old.ForeignKeys, now.ForeignKeys, func(f *desc.ForeignKey) { add(constraintID(f.OID), f.Parent == 0) })
-	eachCommon(old.Policies, now.Policies, func(p *desc.Policy) { add(policyID(p.OID), true) })
 	return parts
-}
-
-// eachCommon visits the common prefix and suffix of two lists.
-func eachCommon[T any](a, b []T, visit func(*T)) {
-	for ; len(a) > 0 && len(b) > 0 && reflect.DeepEqual(&a[0], &b[0]); a, b = a[1:], b[1:] {
-		visit(&b[0])
-	}
-	for ; len(a) > 0 && len(b) > 0 && reflect.DeepEqual(&a[len(a)-1], &b[len(b)-1]); a, b = a[:len(a)-1], b[:len(b)-1] {
-		visit(&b[len(b)-1])
-	}
 }
 
 // suffices reports whether models without the parts describe a change. They do not if a table itself has changed, whose

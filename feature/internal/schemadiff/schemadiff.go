@@ -136,10 +136,10 @@ func Join(steps []Step) string {
 
 // script returns the statements that create a model's objects, or only those of a label.
 func (m *model) script(label string) string {
-	return m.scriptFrom(m.filtered(func(o *object) bool { return label != "" && o.label != label }))
+	return newPlanner(m.filtered(func(o *object) bool { return label != "" && o.label != label }), m).plan().script()
 }
 
-// scriptFrom returns the statements that create the objects that a subset of the model lacks.
-func (m *model) scriptFrom(subset *model) string {
-	return Join(sliceutil.Filter(newPlanner(subset, m).plan().steps(), func(step Step) bool { return step.Object != "" }))
+// script returns the steps that change objects. It may be called once.
+func (p *planner) script() string {
+	return Join(sliceutil.Filter(p.steps(), func(step Step) bool { return step.Object != "" }))
 }

@@ -221,7 +221,7 @@ func policyID(oid types.OID) desc.ID { return desc.ID{Class: desc.ClassPolicy, O
 func (m *model) policies(r *desc.Relation) {
 	commands := map[byte]string{'r': "SELECT", 'a': "INSERT", 'w': "UPDATE", 'd': "DELETE", '*': "ALL"}
 	for _, p := range r.Policies {
-		if m.omitted.has(policyID(p.OID)) {
+		if m.omits(r, policyID(p.OID)) {
 			continue
 		}
 		o := m.addOnTable(policyID(p.OID), "POLICY", p.Name, r.OID, triggerRank)

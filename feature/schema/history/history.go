@@ -70,11 +70,15 @@ func record(s ext.Session, c *ext.DDLCommand, scope []desc.ID) error {
 	if size == 0 || c.Tag == "TRUNCATE TABLE" {
 		return nil
 	}
+	st, err := stateOf(s)
+	if err != nil {
+		return err
+	}
 	e := entry{Time: s.Host().Now(), XID: uint64(s.Store().XID()), Role: s.User().OID, RoleName: s.User().Name,
 		SessionUser: s.Env().Names.SessionUser(), Application: s.Setting("application_name"), Tag: c.Tag, Statement: statementText(s, c)}
 	// A definition that cannot be printed, such as a view of a missing file, must not fail the statement.
 	if len(scope) <= maxObjects {
-		if change, err := schemadiff.Describe(s, c, scope); err == nil {
+		if change, err := schemadiff.Describe(s, c, scope, &st.parts); err == nil {
 			e.Object, e.Owner = change.Object, change.Owner
 			e.Before, e.After, e.Undo = ifShort(change.Before), ifShort(change.After), ifShort(change.Undo)
 		} else if s.Context().Err() != nil {
@@ -85,7 +89,7 @@ func record(s ext.Session, c *ext.DDLCommand, scope []desc.ID) error {
 	if err != nil {
 		return err
 	}
-	return appendEntry(s, value, size)
+	return st.appendEntry(s, value, size)
 }
 
 func ifShort(text string) string {

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
 	"datapunk/ext"
+	"datapunk/feature/internal/schemadiff"
 	"datapunk/kv"
 	"datapunk/types"
 )
@@ -25,6 +26,7 @@ const (
 // state is what a node keeps in memory.
 type state struct {
 	recorded, refused atomic.Int64
+	parts             schemadiff.PartCache
 
 	mu   sync.Mutex
 	last map[types.OID]uint64 // the last entry number given out, by database
@@ -140,11 +142,7 @@ const (
 )
 
 // appendEntry stores an entry of the session's database, and deletes those beyond the history's size.
-func appendEntry(s ext.Session, value []byte, size uint64) error {
-	st, err := stateOf(s)
-	if err != nil {
-		return err
-	}
+func (st *state) appendEntry(s ext.Session, value []byte, size uint64) error {
 	number, first, err := st.nextNumber(s)
 	if err != nil {
 		return err
