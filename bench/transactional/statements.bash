@@ -20,15 +20,17 @@ report() {
 }
 
 # statement NAME COUNT SQL [PREPARATION] prints a row, and fails if the answers differ. The preparation is a function of the port,
-# which runs right before each round.
+# which runs right before each round. The servers take turns at going first, since the second can meet the first one's background work.
 statement() {
+  local ports=("$pg_port" "$dp_port")
   for _ in $(seq "${ROUNDS:-2}"); do
-    for port in "$pg_port" "$dp_port"; do
+    for port in "${ports[@]}"; do
       "${4:-true}" "$port"
       timed "$port" "$2" "$3"
+      settle "$port"
     done
     diff "$dir/answer.$pg_port" "$dir/answer.$dp_port" >&2
-    settle "$dp_port"
+    ports=("${ports[1]}" "${ports[0]}")
   done >"$dir/rounds"
   report "$1" <"$dir/rounds"
 }
