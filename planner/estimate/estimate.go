@@ -129,7 +129,7 @@ func Selectivity(e expr.Expr, find Lookup) float64 {
 	case *expr.Param:
 		return 0.5
 	case *expr.RowCompare:
-		return rowComparison(n.Calls, n.Equals, find)
+		return rowComparison(n, 0, find)
 	case *expr.Call:
 		return callSelectivity(n, find)
 	case *expr.AnyAll:
@@ -146,17 +146,17 @@ func Selectivity(e expr.Expr, find Lookup) float64 {
 	return DefaultRange
 }
 
-// rowComparison estimates (a, b) > (x, y) as a > x, plus b > y among the rows with a = x.
-func rowComparison(calls, equals []*expr.Call, find Lookup) float64 {
-	first := callSelectivity(calls[0], find)
-	if len(calls) == 1 || len(equals) == 0 {
+// rowComparison estimates (a, b) > (x, y) as a > x, plus b > y among the rows with a = x. It begins at pair from.
+func rowComparison(n *expr.RowCompare, from int, find Lookup) float64 {
+	first := callSelectivity(n.Calls[from], find)
+	if from == len(n.Calls)-1 {
 		return first
 	}
-	correlated := callSelectivity(equals[0], find)
-	if op := Comparison(calls[0]); op == "<=" || op == ">=" {
+	correlated := callSelectivity(n.Equal(from), find)
+	if op := Comparison(n.Calls[from]); op == "<=" || op == ">=" {
 		first = max(first-correlated, 0)
 	}
-	return min(first+correlated*rowComparison(calls[1:], equals[1:], find), 1)
+	return min(first+correlated*rowComparison(n, from+1, find), 1)
 }
 
 // booleanSelectivity estimates the fraction of rows in which a boolean has a truth value.

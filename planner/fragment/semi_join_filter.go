@@ -73,6 +73,5 @@ func (s *reducer) filterPredicate(v semiJoinFilter) expr.Expr {
 	key.ID = keys.Targets[0].ID
 	test := &expr.Call{Typing: expr.Bool(), Func: v.equals.Func, Operator: v.equals.OID, Form: expr.AsOperator,
 		Args: []expr.Expr{column, key}}
-	return &expr.Subquery{Typing: expr.Bool(), Kind: expr.Any, Query: keys, Tests: []expr.Expr{test},
-		Left: []expr.Expr{column}, Op: "="}
+	return &expr.Subquery{Typing: expr.Bool(), Kind: expr.Any, Query: keys, Tests: []expr.Expr{test}, Op: "="}
 }

@@ -49,8 +49,11 @@ func ctidToKey(p Planner, q *logical.Query) *logical.Query {
 func matchCTIDSubquery(c expr.Expr) (*expr.Subquery, *expr.Column) {
 	switch n := c.(type) {
 	case *expr.Subquery:
-		if n.Kind == expr.Any && len(n.Left) == 1 && n.Op == "=" {
-			if col, ok := n.Left[0].(*expr.Column); ok && col.T == types.Tid {
+		if n.Kind != expr.Any || n.Op != "=" {
+			break
+		}
+		if test, ok := n.Tests[0].(*expr.Call); ok && len(test.Args) == 2 {
+			if col, ok := test.Args[0].(*expr.Column); ok && col.T == types.Tid {
 				return n, col
 			}
 		}
@@ -120,7 +123,6 @@ func primaryKeyIn(p Planner, sub *expr.Subquery, t *logical.TableRef) expr.Expr 
 		if sub.Kind == expr.Scalar {
 			seen = &expr.Subquery{Typing: right.Typing, Kind: expr.Scalar, Outer: sub.Outer, Query: &inner}
 		}
-		by.Left = append(by.Left, left)
 		tests = append(tests, &expr.Call{Typing: expr.Typing{T: types.BoolType, M: -1, C: left.C}, Func: operator.Func,
 			Operator: operator.OID, Args: []expr.Expr{left, seen}, Form: expr.AsOperator})
 	}

@@ -164,7 +164,7 @@ func (rw *Rewriter) Substitute(e expr.Expr) expr.Expr {
 				}
 				c := *n
 				c.Outer = outer
-				if len(n.Tests) == 0 && len(n.Left) == 0 {
+				if len(n.Tests) == 0 {
 					rw.recorrelated[n] = &c
 					return &c
 				}

@@ -154,11 +154,6 @@ func (b *Binder) rowCompare(s *scope, op string, left, right []expr.Expr, locati
 		return &expr.And{Typing: expr.Bool(), Args: list}, nil
 	case "<>":
 		return &expr.Or{Typing: expr.Bool(), Args: list}, nil
-	}
-	if err := b.mayRepeat(list...); err != nil { // an order also tests each pair for equality
-		return nil, err
-	}
-	switch bare {
 	case "<", "<=", ">", ">=":
 		r := &expr.RowCompare{Typing: expr.Bool(), Op: bare, Calls: calls}
 		for i := range calls {
@@ -166,7 +161,7 @@ func (b *Binder) rowCompare(s *scope, op string, left, right []expr.Expr, locati
 			if err != nil {
 				return nil, err
 			}
-			r.Equals = append(r.Equals, equal)
+			equal.Args, r.Equals = nil, append(r.Equals, equal)
 			// All but the last decide by strict order.
 			if i < len(calls)-1 {
 				strict, err := b.operate(s.q, schema+strings.TrimSuffix(bare, "="), nil, calls[i].Args[0], calls[i].Args[1], location)
@@ -199,7 +194,7 @@ func (b *Binder) familyCompare(s *scope, op string, calls []*expr.Call, location
 		if err != nil {
 			return nil, err
 		}
-		r.Equals = append(r.Equals, same)
+		same.Args, r.Equals = nil, append(r.Equals, same)
 		if i < len(calls)-1 {
 			if r.Calls[i], err = b.operate(s.q, op, b.Functions.Operator(o.Strict), c.Args[0], c.Args[1], location); err != nil {
 				return nil, err
@@ -262,8 +257,8 @@ func (b *Binder) distinctPair(s *scope, left, right expr.Expr, not bool, locatio
 // mostRepeated is the size, in nodes, up to which an operand may always appear in several comparisons.
 const mostRepeated = 100_000
 
-// mayRepeat fails if one of the operands that a construct uses several times is far larger than the text. Each nested construct
-// of that kind multiplies the expression. What is stored was once accepted, and stays readable.
+// mayRepeat fails if one of the operands that BETWEEN or IN uses several times is far larger than the text. Each nested construct
+// of that kind multiplies the expression, as in PostgreSQL. What is stored was once accepted, and stays readable.
 func (b *Binder) mayRepeat(operands ...expr.Expr) error {
 	const nodesPerExpression = 4 // with its casts and implied comparisons
 	for _, e := range operands {
@@ -566,29 +561,26 @@ func (b *Binder) subLink(s *scope, n *pg.SubLink) (expr.Expr, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := b.mayRepeat(left); err != nil { // it is in Left and in Tests
-			return nil, err
-		}
-		sub.Left = []expr.Expr{left}
+		operands := []expr.Expr{left}
 		if r, ok := left.(*expr.Row); ok && n.Testexpr.GetRowExpr() != nil {
-			sub.Left = r.Fields
+			operands = r.Fields
 		}
-		if len(sub.Left) < len(visible) {
+		if len(operands) < len(visible) {
 			return nil, b.Errorf(n.Location, pgerr.SyntaxError, "subquery has too many columns")
 		}
-		if len(sub.Left) > len(visible) {
+		if len(operands) > len(visible) {
 			return nil, b.Errorf(n.Location, pgerr.SyntaxError, "subquery has too few columns")
 		}
 		right := sliceutil.Map(visible, func(t logical.Target) expr.Expr { return targetColumn(t) })
 		if len(right) > 1 && fixed == nil {
-			test, err := b.rowCompare(s, sub.Op, sub.Left, right, n.Location)
+			test, err := b.rowCompare(s, sub.Op, operands, right, n.Location)
 			if err != nil {
 				return nil, err
 			}
 			sub.Tests = []expr.Expr{test}
 			return sub, nil
 		}
-		call, err := b.operate(s.q, sub.Op, fixed, sub.Left[0], right[0], n.Location)
+		call, err := b.operate(s.q, sub.Op, fixed, operands[0], right[0], n.Location)
 		if err != nil {
 			return nil, err
 		}

@@ -710,7 +710,7 @@ func (p *printer) subquery(n *expr.Subquery) {
 		p.write("EXISTS ")
 	case expr.Any, expr.All:
 		op := n.Op
-		if call, ok := n.Tests[0].(*expr.Call); ok && len(n.Left) == 1 {
+		if call, ok := n.Tests[0].(*expr.Call); ok {
 			p.expr(call.Args[0], true)
 			if op = p.operator(call); !p.stored() && op == "=" && n.Kind == expr.Any {
 				op = "IN"
@@ -718,14 +718,7 @@ func (p *printer) subquery(n *expr.Subquery) {
 				op += " ANY"
 			}
 		} else {
-			p.write("(")
-			for i := range n.Left {
-				if i > 0 {
-					p.write(", ")
-				}
-				p.comparedWith(n.Tests[0], i, func() { p.list(n.Left[i:i+1], "") })
-			}
-			p.write(")")
+			p.comparedRow(n.Tests[0])
 			if op == "=" && n.Kind == expr.Any {
 				op = "IN"
 			} else if n.Kind == expr.Any {

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -47,17 +48,29 @@ func castOfCase(e expr.Expr) (found bool) {
 // compared prints the right operand of a comparison, by print. The casts of its operands are printed too.
 func (p *printer) compared(e expr.Expr, print func()) { p.naming(e, castOfCase, print) }
 
-// comparedWith prints one field of a row that a test compares with the rows of a subquery.
-func (p *printer) comparedWith(test expr.Expr, place int, print func()) {
+// comparedRow prints the row that a test compares with the rows of a subquery.
+func (p *printer) comparedRow(test expr.Expr) {
+	pairs := []expr.Expr{test}
 	switch n := test.(type) {
 	case *expr.And:
-		test = n.Args[place]
+		pairs = n.Args
 	case *expr.Or:
-		test = n.Args[place]
+		pairs = n.Args
 	case *expr.RowCompare:
-		test = n.Calls[place]
+		pairs = sliceutil.Map(n.Calls, func(c *expr.Call) expr.Expr { return c })
 	}
-	p.naming(test, anyCast, print)
+	p.write("(")
+	for i, pair := range pairs {
+		if i > 0 {
+			p.write(", ")
+		}
+		field := pair // the planner may have folded the comparison
+		if c, ok := pair.(*expr.Call); ok {
+			field = c.Args[0]
+		}
+		p.naming(pair, anyCast, func() { p.expr(field, true) })
+	}
+	p.write(")")
 }
 
 func (p *printer) naming(e expr.Expr, cast func(expr.Expr) bool, print func()) {

@@ -51,14 +51,7 @@ func (p *printer) rowSubquery(e expr.Expr) bool {
 	if len(left) == 1 {
 		p.expr(left[0], true)
 	} else {
-		p.write("(")
-		for i, l := range left {
-			if i > 0 {
-				p.write(", ")
-			}
-			p.comparedWith(e, i, func() { p.expr(l, true) })
-		}
-		p.write(")")
+		p.comparedRow(e)
 	}
 	p.write(" ", op, " ")
 	p.subquery(subqueryField(right[0]).Arg.(*expr.Subquery))

@@ -426,7 +426,7 @@ func (c *compiler) rowCompare(n *expr.RowCompare) (step, error) {
 		if p.strict, err = c.callOn(n.Calls[i], p.holds[0], p.holds[1]); err != nil {
 			return nil, err
 		}
-		if p.equal, err = c.callOn(n.Equals[i], p.holds[0], p.holds[1]); err != nil {
+		if p.equal, err = c.callOn(n.Equal(i), p.holds[0], p.holds[1]); err != nil {
 			return nil, err
 		}
 	}

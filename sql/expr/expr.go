@@ -219,9 +219,10 @@ type (
 	// RowCompare compares two rows by btree order; Op is < <= >= or >.
 	RowCompare struct {
 		Typing
-		Op     string
-		Calls  []*Call // op of each pair
-		Equals []*Call // equality of each pair
+		Op    string
+		Calls []*Call // op of each pair
+		// Equals has the equality of each pair, without arguments, so that each operand occurs once in the tree. See Equal.
+		Equals []*Call
 	}
 
 	// Subquery is a query in an expression.
@@ -232,7 +233,6 @@ type (
 		// Tests are the comparisons of Any and All. Each references an outer operand, and an output of the subquery as a
 		// Column.
 		Tests []Expr
-		Left  []Expr // outer operands of Tests, for printing
 		Op    string
 		// Outer lists the columns of outer queries that Query mentions.
 		Outer []ColumnID
@@ -344,6 +344,13 @@ func (r *RowCompare) Sides() (left, right []Expr) {
 		left, right = append(left, c.Args[0]), append(right, c.Args[1])
 	}
 	return left, right
+}
+
+// Equal returns the test for equality of pair i.
+func (r *RowCompare) Equal(i int) *Call {
+	c := *r.Equals[i]
+	c.Args = r.Calls[i].Args
+	return &c
 }
 
 // XMLColumn is one column of XMLTABLE.

@@ -208,20 +208,18 @@ func Map(e Expr, fn func(Expr) Expr) Expr {
 	case *RowCompare:
 		c := *n
 		changed := false
-		c.Calls, c.Equals = make([]*Call, len(n.Calls)), make([]*Call, len(n.Equals))
+		c.Calls = make([]*Call, len(n.Calls))
 		for i := range n.Calls {
-			c.Calls[i], c.Equals[i] = mapCall(n.Calls[i], fn), mapCall(n.Equals[i], fn)
-			changed = changed || c.Calls[i] != n.Calls[i] || c.Equals[i] != n.Equals[i]
+			c.Calls[i] = mapCall(n.Calls[i], fn)
+			changed = changed || c.Calls[i] != n.Calls[i]
 		}
 		if changed {
 			return &c
 		}
 	case *Subquery:
-		tests, changed := mapList(n.Tests, fn)
-		left, also := mapList(n.Left, fn)
-		if changed || also {
+		if tests, changed := mapList(n.Tests, fn); changed {
 			c := *n
-			c.Tests, c.Left = tests, left
+			c.Tests = tests
 			return &c
 		}
 	case *Aggregate:

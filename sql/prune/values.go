@@ -105,7 +105,7 @@ func (l *look) one(c expr.Expr, k key) partition.Spans {
 	case *expr.AnyAll:
 		return l.list(n, k)
 	case *expr.RowCompare: // by its first column, which may also be equal
-		return l.comparison(n.Calls[0], k).Or(l.comparison(n.Equals[0], k))
+		return l.comparison(n.Calls[0], k).Or(l.comparison(n.Equal(0), k))
 	}
 	if is, not := k.flag(c); is {
 		return flag(!not, k)

@@ -46,9 +46,9 @@ func TestLimits(t *testing.T) {
 		view + "1 FROM t GROUP BY " + list("a + #", 1665):                             pgerr.TooManyColumns,
 		view + nested("f BETWEEN SYMMETRIC (@) AND f", 40) + " FROM t":                pgerr.StatementTooComplex,
 		view + nested("(@) BETWEEN f AND f", 40) + " FROM t":                          pgerr.StatementTooComplex,
-		view + nested("((@), 1) < (f, 2)", 40) + " FROM t":                            pgerr.StatementTooComplex,
+		view + nested("((@), 1) < (f, 2)", 200) + " FROM t":                           "",
 		view + nested("(@) IN (f, NOT f)", 40) + " FROM t":                            pgerr.StatementTooComplex,
-		view + nested("(@) IN (SELECT true)", 40) + " FROM t":                         pgerr.StatementTooComplex,
+		view + nested("(@) IN (SELECT true)", 200) + " FROM t":                        "",
 		view + nested("(@) IN (true, false)", 40) + " FROM t":                         "",
 		view + "1 FROM t, LATERAL (VALUES (" + list("t.*", 900) + ")) x":              pgerr.TooManyColumns,
 		"ALTER TABLE t " + list("ADD c# int", 1598):                                   "",
@@ -66,6 +66,22 @@ func TestLimits(t *testing.T) {
 		if bytes := after.TotalAlloc - before.TotalAlloc; bytes > mostBytes || want == "" && err != nil || want != "" && !pgerr.Is(err, want) {
 			t.Errorf("%.90s: %v after %d bytes, want %q", sql, err, bytes, want)
 		}
+	}
+}
+
+// A definition that an earlier release has stored binds although it repeats more than a new statement may.
+func TestStoredRepetition(t *testing.T) {
+	testsize.Slow(t)
+	w, sql := sqltest.New(t, "t(a int4)"), "SELECT "+nested("(@) BETWEEN f AND f", 17)+" FROM (SELECT true AS f) s"
+	parsed, err := parser.Parse(sql)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := w.Binder(sql).Query(parsed[0].Node); !pgerr.Is(err, pgerr.StatementTooComplex) {
+		t.Errorf("as a statement: %v", err)
+	}
+	if _, err := w.Binder(sql).StoredQuery(parsed[0].Node); err != nil {
+		t.Errorf("in stored form: %v", err)
 	}
 }
 
