@@ -513,11 +513,14 @@ func (p *parser) attributeDeclaration() {
 				p.spaced("after '#FIXED'")
 				preset = "#FIXED "
 			}
-			value, ok := p.value(words)
+			value, ok := p.value(words, false)
 			if !ok {
 				return
 			}
 			preset += quoted(defaultEscapes.Replace(value))
+			if p.keepsReferences(prefix, name) {
+				value = defaultEscapes.Replace(value)
+			}
 			p.dtd.declare(element, attribute{prefix, name, value})
 		}
 		p.declare("<!ATTLIST", element, join(prefix, name), kind, preset)

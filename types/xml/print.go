@@ -125,8 +125,11 @@ func (w *printer) element(n *Node, spaces []*Node) {
 			if s.Name != "" {
 				w.write(":", s.Name)
 			}
-			w.write("=")
-			w.dst = appendQuoted(w.dst, s.Value, false)
+			if w.write("="); w.indent {
+				w.dst = appendQuoted(w.dst, s.Value, false)
+			} else {
+				w.write(quoted(s.Value)) // see keepsReferences
+			}
 		}
 	}
 	for _, a := range n.Attributes {

@@ -12,6 +12,8 @@ const (
 	xmlnsSpace = "http://www.w3.org/2000/xmlns/"
 )
 
+const rawAmpersand = "&#38;"
+
 // binding binds a prefix to a namespace. The prefix "" is the default namespace.
 type binding struct{ prefix, uri string }
 
@@ -74,6 +76,12 @@ func (p *parser) local() string {
 
 // attribute is an attribute as written.
 type attribute struct{ prefix, name, value string }
+
+// keepsReferences reports whether the value of an attribute has its entity references unexpanded, and &#38; for each
+// ampersand. That is how libxml2 stores, compares and prints the URI of a namespace, unless it replaces entities.
+func (p *parser) keepsReferences(prefix, name string) bool {
+	return !p.replaces && cmp.Or(prefix, name) == "xmlns"
+}
 
 // startTag parses a start tag, and reports whether the element has content.
 func (p *parser) startTag() bool {
@@ -246,7 +254,7 @@ func (p *parser) attribute(prefix, element string) (a attribute, ok bool) {
 	}
 	p.at++
 	p.skipBlanks()
-	a.value, ok = p.value(p.dtd.tokens[[2]string{join(prefix, element), join(a.prefix, a.name)}])
+	a.value, ok = p.value(p.dtd.tokens[[2]string{join(prefix, element), join(a.prefix, a.name)}], p.keepsReferences(a.prefix, a.name))
 	if ok && a.prefix == "xml" && a.name == "space" && a.value != "default" && a.value != "preserve" {
 		p.warning("Invalid value \"%s\" for xml:space : \"default\" or \"preserve\" expected", a.value)
 	}
@@ -261,7 +269,8 @@ func join(prefix, name string) string {
 }
 
 // value parses an attribute value. If tokens is set, the attribute has a tokenized type, and its spaces are normalized.
-func (p *parser) value(tokens bool) (string, bool) {
+// For raw, see keepsReferences.
+func (p *parser) value(tokens, raw bool) (string, bool) {
 	quote := p.peek(0)
 	if quote != '"' && quote != '\'' {
 		p.fault("AttValue: \" or ' expected")
@@ -276,7 +285,7 @@ func (p *parser) value(tokens bool) (string, bool) {
 	if p.peek(0) != quote {
 		var b strings.Builder
 		b.WriteString(text)
-		p.mixed(&b, quote)
+		p.mixed(&b, quote, raw)
 		text = b.String()
 	} else {
 		p.at++
@@ -288,7 +297,7 @@ func (p *parser) value(tokens bool) (string, bool) {
 }
 
 // mixed reads the rest of a value that has more than plain text.
-func (p *parser) mixed(b *strings.Builder, quote byte) {
+func (p *parser) mixed(b *strings.Builder, quote byte, raw bool) {
 	for !p.halted() {
 		c, size := p.next()
 		switch {
@@ -305,11 +314,20 @@ func (p *parser) mixed(b *strings.Builder, quote byte) {
 			p.fault("invalid character in attribute value")
 			return
 		case c == '&' && p.peek(1) == '#':
-			if r := p.characterReference(); r != 0 {
+			if r := p.characterReference(); raw && r == '&' {
+				b.WriteString(rawAmpersand)
+			} else if r != 0 {
 				b.WriteRune(r)
 			}
 		case c == '&':
-			b.WriteString(p.referred())
+			from := p.at
+			text := p.referred()
+			if reference := p.text[from:p.at]; raw && reference == "&amp;" {
+				text = rawAmpersand
+			} else if raw && predefined[strings.Trim(reference, "&;")] == 0 {
+				text = reference
+			}
+			b.WriteString(text)
 		case c == '\r' && p.peek(1) == '\n':
 			p.at += 2
 			b.WriteByte(' ')
