@@ -76,7 +76,9 @@ func TestSalvageAfterBulkDelete(t *testing.T) {
 		_, err := node.Salvage(t.Context(), damaged, to, func(format string, args ...any) { report += fmt.Sprintf(format+"\n", args...) })
 		nodetest.Must(t, err)
 	})
-	t.Log(report)
+	if t.Log(report); !strings.Contains(report, "in any table, rows may be missing, and deleted or rolled-back rows may be back") {
+		t.Error("the report does not warn of obsolete files")
+	}
 	n = nodetest.StartIn(t, to)
 	n.Want("SELECT count(*) FROM t WHERE id % 4 = 0 OR id = 1", "17501")
 	if strings.Contains(report, "inconsistent") || n.Run("SELECT count(*) FROM t") != "17501" && !strings.Contains(report, "versions of table public.t ") {

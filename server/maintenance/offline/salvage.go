@@ -141,7 +141,8 @@ func (v *salvage) reportLosses(objects integrity.Objects) (stale integrity.Objec
 	}
 	if v.Manifest != nil {
 		v.lost = true
-		v.report("%v\n  All data files in the directory were merged. Whether one is missing cannot be told.", v.Manifest)
+		v.report("%v\n  All data files in the directory were merged. Whether one is missing or obsolete cannot be told:"+
+			"\n  in any table, rows may be missing, and deleted or rolled-back rows may be back.", v.Manifest)
 	}
 	if v.WAL != nil {
 		v.lost = true
