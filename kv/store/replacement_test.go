@@ -10,8 +10,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
+	"testing/synctest"
 
+	"datapunk/internal/simulation"
 	"datapunk/internal/testsize"
 	"datapunk/kv"
 
@@ -288,6 +289,10 @@ func TestSalvageOrdersDeletionsWithoutManifest(t *testing.T) {
 // After a flush just before its ingestion, a replacement is not queued, and follows commits that are only in the WAL.
 func TestSalvageOfUnqueuedReplacement(t *testing.T) {
 	testsize.Slow(t)
+	simulation.Run(t, testSalvageOfUnqueuedReplacement)
+}
+
+func testSalvageOfUnqueuedReplacement(t *testing.T) {
 	var s *Store
 	var linked atomic.Bool
 	release, dir := make(chan struct{}), t.TempDir()
@@ -306,8 +311,7 @@ func TestSalvageOfUnqueuedReplacement(t *testing.T) {
 	defer s.Close()
 	putRows(t, s, 20, 0, 999)
 	must(t, s.CompactSpan(t.Context(), userKey(20, 0), userKey(21, 0)))
-	s.TestOnlyWaitForCleaning()
-	original, commit := glob(dir, "*.sst")[0], keepEven(t, s, 0, 1000)
+	commit := keepEven(t, s, 0, 1000)
 	var committing sync.WaitGroup
 	defer committing.Wait()
 	defer close(release)
@@ -316,12 +320,8 @@ func TestSalvageOfUnqueuedReplacement(t *testing.T) {
 			t.Error(err)
 		}
 	})
-	eventually(t, "the span is replaced", func() bool { n, _ := countRows(s, 20); return n == 500 })
-	for range 50 { // Pebble drops a covered file at once, if it may
-		if slices.Contains(glob(dir, "*.sst"), original) {
-			time.Sleep(10 * time.Millisecond)
-		}
-	}
+	synctest.Wait() // Pebble has then dropped the covered file, if it may
+	wantRows(t, s, 20, 500)
 	s.TestOnlyWaitForCleaning()
 	killed := copyStore(t, dir)
 	for _, path := range glob(killed, "wal/*.log") {
