@@ -37,7 +37,7 @@ func (m Runner) buildIndex(ctx context.Context, b *Build) error {
 		m.env.Rollback() // it may have locked the record
 
 		if b.NoWait { // no user has asked for this index, so its record stays until it is dropped
-			b.Exchanged, b.Attempts = true, 0
+			b.discard()
 			m.node.abandon(ctx, b.update)
 		} else {
 			m.node.AbandonBuild(ctx, b)

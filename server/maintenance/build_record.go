@@ -33,6 +33,13 @@ func (b *Build) key() []byte {
 
 func (b *Build) id() any { return b.Index }
 
+// discard leaves only the steps that drop the index, and gives them attempts of their own.
+func (b *Build) discard() {
+	if !b.Exchanged {
+		b.Exchanged, b.Attempts = true, 0
+	}
+}
+
 // update fails if DROP INDEX CONCURRENTLY has deleted the record.
 func (b *Build) update(ctx context.Context, txn kv.Txn) error {
 	if stored, err := lockRecord(ctx, txn, b); err != nil {

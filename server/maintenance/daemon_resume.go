@@ -14,7 +14,12 @@ func (s *Daemon) ResumeBuilds(ctx context.Context) {
 		s.Logf("listing interrupted index builds: %v", err)
 	}
 	for _, b := range builds {
-		if !s.resumeBuild(ctx, b) && ctx.Err() == nil {
+		finished := s.resumeBuild(ctx, b)
+		if !finished && b.NoWait {
+			b.discard()
+			finished = s.resumeBuild(ctx, b)
+		}
+		if !finished && ctx.Err() == nil {
 			s.Node.AbandonBuild(ctx, b)
 		}
 	}

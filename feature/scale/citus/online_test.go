@@ -237,3 +237,26 @@ func TestCancelledRebuildOfPostingLists(t *testing.T) {
 		})
 	}
 }
+
+// Nor does a rebuild that fails after a restart has resumed it. Its key waits while the sequence gate is 2, and fails at 3.
+func TestResumedRebuildOfPostingListsFails(t *testing.T) {
+	testsize.Slow(t)
+	n := start(t)
+	n.Run(`CREATE SEQUENCE gate; SELECT setval('gate', 1);
+		CREATE FUNCTION key(tags int[]) RETURNS int[] IMMUTABLE LANGUAGE plpgsql AS $$BEGIN
+			WHILE pg_sequence_last_value('public.gate') = 2 LOOP PERFORM pg_sleep(0.01); END LOOP;
+			ASSERT pg_sequence_last_value('public.gate') = 1;
+			RETURN tags;
+		END$$;
+		CREATE TABLE docs (k int PRIMARY KEY, tags int[], body text); CREATE INDEX by_tags ON docs USING gin (key(tags));
+		INSERT INTO docs SELECT k, ARRAY[k % 10], (SELECT string_agg(md5(k || ' ' || g), '') FROM generate_series(1, 1000) g) FROM generate_series(1, 700) k`)
+	n.Run("CHECKPOINT")
+	n.Run("SELECT setval('gate', 2)")
+	const building = "SELECT command FROM pg_stat_progress_create_index"
+	n.As("postgres").Exec(t.Context(), "SELECT datapunk.move_database('postgres', 2)") // its result is never read
+	n.Await(building, "REINDEX CONCURRENTLY")
+	n.Restart()
+	n.Await(building, "REINDEX CONCURRENTLY")
+	n.Run("SELECT setval('gate', 3)")
+	n.Await("SELECT relname, indisvalid FROM pg_index JOIN pg_class ON oid = indexrelid WHERE relname LIKE 'by_tags%'", "by_tags|t")
+}
