@@ -13,6 +13,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 
 	"datapunk/catalog"
@@ -144,14 +145,14 @@ type Binder struct {
 	records map[expr.ColumnID][]logical.Col
 	// expressions counts the bound expressions, so that cancellation is checked at intervals.
 	expressions int
+	// expanded is where reporter.expansion points, also in forks.
+	expanded expansionSize
 	// views is the stack of views whose queries are being bound. If outline is set, views that are read contribute only their
 	// columns, and are not expanded.
 	views   []types.OID
 	outline bool
-	// definitions has the definition of each WITH query. copying is the number of those that are being bound again, one within
-	// another.
+	// definitions has the definition of each WITH query.
 	definitions map[*logical.CTE]*definition
-	copying     int
 	through     map[*desc.Relation]*through // by shape
 	// rule is set while a rule's statement is bound to be stored or printed. asIs, which is then set too, leaves the target
 	// views of writes unexpanded.
@@ -191,7 +192,7 @@ type relationColumn struct {
 // New returns a Binder for a SQL text.
 func New(sql string, options Options) *Binder {
 	b := &Binder{Options: options, records: map[expr.ColumnID][]logical.Col{}}
-	b.reporter = reporter{sql: sql}
+	b.reporter = reporter{sql: sql, expansion: &b.expanded}
 	b.accessTracker = accessTracker{caller: options.User, uses: map[types.OID]int{}, needs: &needs{}}
 	b.columnTable = columnTable{home: byColumn[*query]{}, outerAt: map[expr.ColumnID]int32{},
 		ofRelation: byColumn[relationColumn]{}}
@@ -219,7 +220,7 @@ func (b *Binder) Query(node *pg.Node) (*logical.Query, error) {
 	b.needs.query = true
 	b.stored = b.stored || b.Routine != nil && b.Routine.Func.Body != nil
 	q, err := stack.Interruptible(b.Interrupt, func() (*logical.Query, error) { return b.statementAtAnyLevel(node) })
-	if err != nil {
+	if err = cmp.Or(b.expansion.err, err); err != nil {
 		return nil, err
 	}
 	if b.Routine != nil && b.Routine.Last {
@@ -280,6 +281,7 @@ func (b *Binder) change(node *pg.Node, parent *scope) (*logical.Query, error) {
 // newColumn allocates a ColumnID that belongs to q.
 func (ct *columnTable) newColumn(q *query) expr.ColumnID {
 	stack.Poll()
+	ct.expand(nodeBytes)
 	ct.nextID++
 	ct.home.set(ct.nextID, q)
 	return ct.nextID
@@ -409,6 +411,7 @@ var withoutSubqueries = map[Clause]string{InCheck: "check constraint", inDefault
 	inCopyWhere: "COPY FROM WHERE condition", InStatistics: "statistics expression", InTransform: "transform expression", inMask: "masking rule"}
 
 func (b *Binder) newQuery(parent *scope) *query {
+	b.expand(queryBytes)
 	q := &query{out: &logical.Query{}, outer: map[expr.ColumnID]bool{}}
 	if parent != nil {
 		q.parent, q.depth = parent.q, parent.q.depth+1
@@ -416,8 +419,8 @@ func (b *Binder) newQuery(parent *scope) *query {
 	return q
 }
 
-// checkInterrupt returns an error if the statement was cancelled or the stack is exhausted. It is called for each query, and at
-// intervals for expressions.
+// checkInterrupt returns an error if the statement was cancelled, or has outgrown the stack or the memory. It is called for each
+// query, and at intervals for expressions.
 func (rp *reporter) checkInterrupt() error {
 	stack.Poll()
 	if rp.Interrupt != nil {
@@ -425,7 +428,7 @@ func (rp *reporter) checkInterrupt() error {
 			return err
 		}
 	}
-	return stack.Check()
+	return cmp.Or(stack.Check(), rp.expansion.check())
 }
 
 // open creates the query and scope of a statement, with the names of its WITH clause.

@@ -18,6 +18,8 @@ type reporter struct {
 	sql       string // the whole text, for positions
 	stored    bool   // the text is a stored definition, whose names are OID tokens
 	viewDepth int    // the number of views and other definitions that enclose the text
+	copying   int    // the number of WITH queries that are being bound again, one within another
+	expansion *expansionSize
 }
 
 // namespace resolves the names of schemas, relations, types, collations, functions and operators along the search path,

@@ -23,6 +23,7 @@ func (b *Binder) expr(s *scope, node *pg.Node) (expr.Expr, error) {
 	if node == nil {
 		return nil, pgerr.Internal("empty expression")
 	}
+	b.expand(nodeBytes)
 	if b.expressions++; b.expressions%64 == 0 {
 		if err := b.checkInterrupt(); err != nil {
 			return nil, err

@@ -43,7 +43,9 @@ func (b *Binder) inlined(s *scope, c *expr.Call) expr.Expr {
 		return nil
 	}
 	r := &Routine{Func: f, Return: c.T, Last: true}
+	before := b.expansion.bytes
 	q := b.bodyOf(s, r, c, bareSelect)
+	b.expansion.bytes = before // only an expression remains, of at most mostInlined nodes
 	if q == nil || len(q.Targets) != 1 || q.From != nil || q.Aggregates || q.SetReturning || q.Windows != nil {
 		return nil
 	}
