@@ -167,7 +167,7 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 	case *plan.Result:
 		return scan.NewResult(b.Env, n), nil
 	case *plan.Values:
-		return scan.NewValues(b.Env, n.Out, n.Rows), nil
+		return scan.NewValues(b.Env, n), nil
 	case *plan.Scan:
 		if b.inByKey(n) {
 			if l, err := scan.NewLookup(b.Env, n, b.Catalog); l != nil || err != nil {

@@ -17,6 +17,7 @@ type Values struct {
 	env   *op.Env
 	cols  []plan.Column
 	rows  [][]expr.Expr
+	tail  vector.Batch // the rows after them
 	batch *vector.Batch
 	at    int
 	held  error
@@ -30,13 +31,18 @@ type Values struct {
 }
 
 // NewValues returns the operator of a VALUES list.
-func NewValues(env *op.Env, cols []plan.Column, rows [][]expr.Expr) *Values {
-	return &Values{env: env, cols: cols, rows: rows, batch: op.NewBatch(cols, min(len(rows), vector.Size))}
+func NewValues(env *op.Env, node *plan.Values) *Values {
+	v := &Values{env: env, cols: node.Out, rows: node.Rows}
+	if node.Tail != nil {
+		v.tail = *node.Tail
+	}
+	v.batch = op.NewBatch(v.cols, min(len(v.rows)+v.tail.N, vector.Size))
+	return v
 }
 
 // NewResult returns the operator of a Result node, which has one row.
 func NewResult(env *op.Env, node *plan.Result) *Values {
-	return NewValues(env, node.Out, [][]expr.Expr{node.Exprs})
+	return NewValues(env, &plan.Values{Base: node.Base, Rows: [][]expr.Expr{node.Exprs}})
 }
 
 // Open starts at the first row.
@@ -67,11 +73,11 @@ func (v *Values) Next(budget int) (*vector.Batch, error) {
 	if v.held != nil {
 		return nil, v.held
 	}
-	n := min(budget, vector.Size, len(v.rows)-v.at)
+	n := min(budget, vector.Size, len(v.rows)+v.tail.N-v.at)
 	if n <= 0 {
 		return nil, nil
 	}
-	whole := n == len(v.rows)
+	whole := n == len(v.rows) && v.tail.N == 0
 	if !whole {
 		v.constant = nil
 	}
@@ -81,7 +87,7 @@ func (v *Values) Next(budget int) (*vector.Batch, error) {
 		}
 	}
 	v.batch.N = 0
-	for ; v.batch.N < n; v.batch.N++ {
+	for ; v.batch.N < n && v.at < len(v.rows); v.batch.N++ {
 		for k, e := range v.rows[v.at] {
 			if v.constant != nil && v.constant[k] {
 				continue
@@ -103,6 +109,12 @@ func (v *Values) Next(budget int) (*vector.Batch, error) {
 				return v.batch, nil
 			}
 			v.batch.Cols[k].Set(v.batch.N, value, 0)
+		}
+		v.at++
+	}
+	for ; v.batch.N < n; v.batch.N++ {
+		for k, column := range v.tail.Cols {
+			v.batch.Cols[k].Set(v.batch.N, column, v.at-len(v.rows))
 		}
 		v.at++
 	}

@@ -319,6 +319,7 @@ type (
 	Values struct {
 		Base
 		Rows [][]expr.Expr
+		Tail *vector.Batch // further rows, or nil
 	}
 
 	// Scan reads a table, sequentially or through an index.

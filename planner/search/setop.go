@@ -37,13 +37,16 @@ func (s *Search) values(q *logical.Query) (plan.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	v := &plan.Values{Rows: rows}
+	v := &plan.Values{Rows: rows, Tail: q.Tail}
 	for _, t := range q.Targets {
 		if !t.Junk {
 			v.Out = append(v.Out, plan.Column{ID: t.ID, Typing: clause.TypingOf(t.Expr), Name: t.Name})
 		}
 	}
 	n := float64(len(q.Rows))
+	if q.Tail != nil {
+		n += float64(q.Tail.N)
+	}
 	v.Est = plan.Estimate{Rows: n, Total: s.Cost.ValuesRow * n}
 	if len(v.Out) < len(q.Targets) { // ORDER BY an expression
 		return s.project(v, q.Targets)

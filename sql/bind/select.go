@@ -7,6 +7,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
 	"datapunk/internal/stack"
@@ -190,11 +191,10 @@ func (b *Binder) valuesQuery(s *scope, n *pg.SelectStmt) error {
 	q := s.q
 	q.clause = inValues
 	q.out.Command = logical.Values
-	rows, columns, err := b.valuesLists(s, n.ValuesLists, nil, nil)
+	columns, err := b.valuesRows(s, n.ValuesLists)
 	if err != nil {
 		return err
 	}
-	q.out.Rows = rows
 	for i, c := range columns {
 		q.out.Targets = append(q.out.Targets, logical.Target{ID: b.newColumn(q), Name: "column" + strconv.Itoa(i+1),
 			Expr: &expr.Column{Typing: c, ID: 0}})
@@ -238,6 +238,9 @@ func (b *Binder) valuesOrder(s *scope, n *pg.SelectStmt) error {
 // valuesLists binds the rows of VALUES, and coerces each column to its common type. If coerce is given, it does the coercion
 // instead, for each row before the next is bound, and DEFAULT is allowed as a value.
 func (b *Binder) valuesLists(s *scope, lists []*pg.Node, targets []expr.Typing, coerce func(row []expr.Expr, items []*pg.Node) error) ([][]expr.Expr, []expr.Typing, error) {
+	if err := budget.Check(valueBytes * int64(parser.PackedValues(lists))); err != nil {
+		return nil, nil, err
+	}
 	rows := make([][]expr.Expr, 0, len(lists))
 	var locations []int32 // of all values, by row, unless coerce is given
 	for items := range parser.Rows(lists) {

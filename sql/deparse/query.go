@@ -212,7 +212,7 @@ func (p *printer) values(q *logical.Query, columns []string) {
 	}
 	if !renamed {
 		p.write("VALUES ")
-		p.rows(q.Rows)
+		p.rows(q.AllRows())
 		return
 	}
 	p.write("SELECT ")
@@ -226,7 +226,7 @@ func (p *printer) values(q *logical.Query, columns []string) {
 	}
 	p.keyword(" FROM ", -step, step, 2)
 	p.write("(VALUES ")
-	p.rows(q.Rows)
+	p.rows(q.AllRows())
 	p.write(`) "*VALUES*"`)
 }
 

@@ -16,6 +16,7 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
+	"datapunk/types/vector"
 )
 
 // Command is the kind of a query.
@@ -68,6 +69,8 @@ type Query struct {
 	SetOp *SetOp // of UNION, INTERSECT, EXCEPT; Targets then name its columns
 	CTEs  []*CTE
 	Rows  [][]expr.Expr // of VALUES
+	// Tail has the constant rows that follow Rows in a very long VALUES, or is nil. Rows then has several too.
+	Tail *vector.Batch
 
 	Change *Change // of INSERT, UPDATE, DELETE, MERGE
 
@@ -683,4 +686,17 @@ type ConflictKey struct {
 // ColumnExpr returns a reference to a column.
 func ColumnExpr(c Col) *expr.Column {
 	return &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: c.ID, Name: c.Name}
+}
+
+// AllRows returns the rows of VALUES, including those of Tail.
+func (q *Query) AllRows() [][]expr.Expr {
+	rows := slices.Clip(q.Rows)
+	for i := 0; q.Tail != nil && i < q.Tail.N; i++ {
+		row := make([]expr.Expr, len(q.Tail.Cols))
+		for k, v := range q.Tail.Cols {
+			row[k] = &expr.Const{Typing: expr.Of(v.Type), Value: vector.NewConst(v, i)}
+		}
+		rows = append(rows, row)
+	}
+	return rows
 }

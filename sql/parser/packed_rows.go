@@ -39,6 +39,39 @@ func Rows(lists []*pg.Node) iter.Seq[[]*pg.Node] {
 	}
 }
 
+// IsPacked reports whether an element of SelectStmt.ValuesLists stands for several rows of literals.
+func IsPacked(n *pg.Node) bool { return n.GetDefElem() != nil }
+
+// PackedValues counts the values in the packed rows of SelectStmt.ValuesLists.
+func PackedValues(lists []*pg.Node) (values int) {
+	for _, n := range lists {
+		if IsPacked(n) {
+			for items := range literalRows(n.GetDefElem().Defname, 0) {
+				values += len(items)
+			}
+		}
+	}
+	return values
+}
+
+// packedBytes returns about how much of a very long text stays packed. It looks only at the first lists of rows.
+func packedBytes(sql string) (bytes int) {
+	const veryLong, mostLists = 1 << 20, 64
+	for i, lists := 0, 0; i < len(sql) && len(sql) >= veryLong && lists < mostLists; i++ {
+		if end := skipInert(sql, i); end > i {
+			i = end - 1
+		} else if sql[i] != ')' {
+			continue
+		} else if at := another(sql, i+1); at > 0 {
+			lists++
+			if _, end := pack(sql, at); end > 0 {
+				bytes, i = bytes+end-at, end-1
+			}
+		}
+	}
+	return bytes
+}
+
 // pack returns the node for the rows from an offset on, and their end. It returns nil if the first cannot be packed.
 func pack(sql string, from int) (packed *pg.Node, end int) {
 	for items, after := range literalRows(sql, from) {

@@ -38,9 +38,11 @@ const maxDepth = 30_000
 // TreeBytes is the approximate peak memory for parsing each byte of a long text.
 const TreeBytes = 32
 
+// copies replaces TreeBytes for the parts of a text that get no nodes.
+const copies = 4
+
 // TreeSize estimates the memory that parsing a text takes. A long literal or comment is one node, which is only copied.
 func TreeSize(sql string) int {
-	const copies = 4
 	size := TreeBytes * len(sql)
 	for i := 0; i < len(sql) && len(sql) >= longText; i++ {
 		if end := skipInert(sql, i); end > i {
@@ -61,7 +63,8 @@ func Parse(sql string) ([]Statement, error) { return parse(sql, "") }
 
 // parse implements Parse. mark is empty or allKeywordsMark.
 func parse(sql, mark string) ([]Statement, error) {
-	if err := budget.Check(int64(TreeSize(sql))); err != nil {
+	size := max(TreeSize(sql)-(TreeBytes-copies)*packedBytes(sql), copies*len(sql))
+	if err := budget.Check(int64(size)); err != nil {
 		return nil, err
 	}
 	var tree *pg.ParseResult

@@ -290,3 +290,42 @@ func TestLongCallsAreCancelled(t *testing.T) {
 	s.want(t, s.connect(t), `SET statement_timeout = 500; SELECT repeat('a', 600000) LIKE '%' || repeat('a_', 100000) || 'b%'`, "57014")
 	s.want(t, s.connect(t), `SELECT length(trim(repeat('é', 200000) || 'x', repeat('ü', 200000) || 'é'))`, "1")
 }
+
+// Definitions that double with each level are refused before they fill the heap.
+func TestDoublingDefinitions(t *testing.T) {
+	testsize.Slow(t)
+	s := start(t)
+	conn := s.connect(t)
+	definitions := `CREATE TABLE t AS SELECT 1 a; CREATE VIEW u0 AS TABLE t; CREATE VIEW j0 AS TABLE t;
+		CREATE FUNCTION f0() RETURNS SETOF int LANGUAGE sql STABLE AS 'TABLE t'; SET check_function_bodies = off;`
+	with := "WITH c0 AS (TABLE t)"
+	for i := range 30 {
+		level := strings.NewReplacer("#", strconv.Itoa(i+1), "@", strconv.Itoa(i)).Replace
+		definitions += level(`CREATE VIEW u# AS TABLE u@ UNION ALL TABLE u@; CREATE VIEW j# AS SELECT a FROM j@ x JOIN j@ y USING (a);
+			CREATE FUNCTION f#() RETURNS SETOF int LANGUAGE sql STABLE AS 'SELECT * FROM f@() UNION ALL SELECT * FROM f@()';`)
+		with += level(", c# AS NOT MATERIALIZED (TABLE c@ UNION ALL TABLE c@)")
+	}
+	s.want(t, conn, definitions+"SELECT 1", "1")
+	for _, sql := range []string{"TABLE u30", "TABLE j30", "SELECT * FROM f30()", with + " TABLE c30"} {
+		_, err := query(conn, sql)
+		if peak := s.peakMB.Load(); err == nil || !strings.Contains(err.Error(), "SQLSTATE 53200") || peak > budgetMB*5/8 {
+			t.Errorf("%.20s: %v, with a peak of %d MB", sql, err, peak)
+		}
+		s.check(t)
+	}
+	s.want(t, conn, "SELECT count(*) FROM u11", "2048") // PostgreSQL takes 500 MB
+	s.want(t, conn, "SET statement_timeout = 10; TABLE u30", "57014")
+}
+
+func TestLongValues(t *testing.T) {
+	testsize.Slow(t)
+	s := start(t)
+	var sql strings.Builder
+	sql.WriteString(`CREATE TABLE t (id int PRIMARY KEY, n int, name text); INSERT INTO t SELECT generate_series(1, 200000);
+		UPDATE t SET n = v.n, name = v.name FROM (VALUES (1::bigint, -1, 'name 1')`)
+	for i := 2; i <= 200_000; i++ {
+		fmt.Fprintf(&sql, ", (%d, -%[1]d, 'name %[1]d')", i)
+	}
+	sql.WriteString(") v (id, n, name) WHERE t.id = v.id; SELECT count(*) FROM t WHERE n = -id AND name = 'name ' || id")
+	s.want(t, s.connect(t), sql.String(), "200000")
+}

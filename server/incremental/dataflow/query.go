@@ -45,7 +45,7 @@ func (c *Circuit) query(q *logical.Query, need columnSet) *stream {
 	case q.SetOp != nil:
 		s = c.setOperation(q.SetOp, all)
 	case q.Rows != nil:
-		s = c.item(&logical.ValuesRef{Rows: q.Rows, Cols: all[:len(q.Rows[0])]}, computed)
+		s = c.item(&logical.ValuesRef{Rows: q.AllRows(), Cols: all[:len(q.Rows[0])]}, computed)
 	default:
 		s = c.selection(q, targets, !limited && !q.Distinct && q.On == nil)
 	}
