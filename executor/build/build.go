@@ -15,6 +15,7 @@ import (
 	"datapunk/executor/setop"
 	"datapunk/executor/sort"
 	"datapunk/executor/window"
+	"datapunk/internal/budget"
 	"datapunk/internal/invariant"
 	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
@@ -46,6 +47,8 @@ type Builder struct {
 
 	work *op.WorkBudget // what scans charge, or nil
 	walk plan.Node      // the walk of the plan.LimitFallback that is being built
+
+	grown budget.Growth // by subplans
 }
 
 // New returns a Builder for a plan. It also sets env.Subplan, through which expressions build their subqueries.

@@ -29,6 +29,12 @@ func (b *Builder) subplan(sub *expr.Subquery) (eval.Subplan, error) {
 	if p == nil {
 		return nil, pgerr.Internal("subquery has no plan")
 	}
+	// Each reference to a subquery builds its own operators, so nested ones may multiply.
+	const subplanBytes = 16 << 10
+	b.grown.Stop = b.Env.Interrupt
+	if err := b.grown.Add(subplanBytes); err != nil {
+		return nil, err
+	}
 	in, err := b.Build(p.Root)
 	if err != nil {
 		return nil, err

@@ -329,3 +329,12 @@ func TestLongValues(t *testing.T) {
 	sql.WriteString(") v (id, n, name) WHERE t.id = v.id; SELECT count(*) FROM t WHERE n = -id AND name = 'name ' || id")
 	s.want(t, s.connect(t), sql.String(), "200000")
 }
+
+// Each field of the row builds the subquery for itself.
+func TestNestedRowSubqueries(t *testing.T) {
+	testsize.Nightly(t)
+	s := start(t)
+	sql := "SELECT " + strings.Repeat("(f, a) < (SELECT ", 18) + "f" + strings.Repeat(", 5)", 18) + " FROM (VALUES (true, 1), (true, 2)) t (f, a)"
+	s.want(t, s.connect(t), "SET statement_timeout = 50; "+sql, "57014")
+	s.want(t, s.connect(t), sql, "53200")
+}
