@@ -128,7 +128,7 @@ func depends() Table {
 		if c.Index != nil && c.Index.Parent != 0 {
 			part(r, self, object(desc.ClassRelation, c.Index.Parent), c.Index.Table)
 		}
-		if c.Index != nil && !constraintIndex(s, c) {
+		if c.Index != nil {
 			columns := slices.Clone(c.Index.Include)
 			exprs := c.Index.Predicate
 			for _, k := range c.Index.Keys {
@@ -140,14 +140,15 @@ func depends() Table {
 			for _, on := range named(exprs) {
 				add(r, self, on, 'n')
 			}
-			simple := len(columns) > 0
+			if constraintIndex(s, c) { // its constraint depends on the plain columns
+				columns = nil
+			} else if len(columns) == 0 {
+				add(r, self, object(desc.ClassRelation, c.Index.Table), 'a')
+			}
 			columns = append(columns, mentioned(exprs)...)
 			slices.Sort(columns)
 			for _, n := range slices.Compact(columns) {
 				add(r, self, column(c.Index.Table, n), 'a')
-			}
-			if !simple {
-				add(r, self, object(desc.ClassRelation, c.Index.Table), 'a')
 			}
 		}
 		if c.Partition != nil {
