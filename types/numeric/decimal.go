@@ -308,12 +308,12 @@ func (d Decimal) minScaleInternal() int {
 }
 
 // FromFloat64 is the cast from double precision: 15 significant digits.
-func FromFloat64(v float64) Decimal { return fromFloat(v, 15, 64) }
+func FromFloat64(v float64) Decimal { return fromFloat(v, 15) }
 
 // FromFloat32 is the cast from real: 6 significant digits.
-func FromFloat32(v float32) Decimal { return fromFloat(float64(v), 6, 32) }
+func FromFloat32(v float32) Decimal { return fromFloat(float64(v), 6) }
 
-func fromFloat(v float64, digits, size int) Decimal {
+func fromFloat(v float64, digits int) Decimal {
 	switch {
 	case math.IsNaN(v):
 		return NaN
@@ -322,6 +322,13 @@ func fromFloat(v float64, digits, size int) Decimal {
 	case math.IsInf(v, -1):
 		return NegInf
 	}
+	if d, ok := fromModerateFloat(v, digits); ok {
+		return d
+	}
+	return fromFloatText(v, digits)
+}
+
+func fromFloatText(v float64, digits int) Decimal {
 	var buf [40]byte
 	b := strconv.AppendFloat(buf[:0], v, 'e', digits-1, 64)
 	d, err := ParseBytes(b)

@@ -29,6 +29,12 @@ func (d Decimal) toFloat(size int, name string) (float64, error) {
 	if d.big == nil && d.scale < maxQuick && size == 64 {
 		return d.nearest(), nil
 	}
+	if d.big == nil && d.scale < maxQuick {
+		const below, half = 1<<29 - 1, 1 << 28                   // the bits that a float32 lacks
+		if v := d.nearest(); math.Float64bits(v)&below != half { // so rounding twice is harmless
+			return float64(float32(v)), nil
+		}
+	}
 	s := d.String()
 	v, err := strconv.ParseFloat(s, size)
 	if err != nil || v == 0 && !d.IsZero() {

@@ -202,6 +202,9 @@ func (d Decimal) Exp() (Decimal, error) {
 		}
 		return Decimal{header: header{scale: uint16(s)}}, nil
 	}
+	if r, ok := fromEstimate(d.estimate().Exp(), s); ok {
+		return r, nil
+	}
 	prec := bitsFor(s + 12)
 	if x > 0 {
 		prec += int(x * 1.4427)
@@ -245,6 +248,9 @@ func (d Decimal) Ln() (Decimal, error) {
 		return d, nil
 	}
 	s := min(max(minSigDigits-d.lnWeight(), int(d.scale), 0), maxDisplayScale)
+	if r, ok := fromEstimate(d.estimate().Log(), s); ok {
+		return r, nil
+	}
 	prec := bitsFor(s + 12)
 	return fixedToDecimal(lnFixed(d, prec), prec, s)
 }
@@ -284,6 +290,9 @@ func Log(base, d Decimal) (Decimal, error) {
 	bw := base.lnWeight()
 	w := d.lnWeight() - bw
 	s := min(max(minSigDigits-w, int(base.scale), int(d.scale), 0), maxDisplayScale)
+	if r, ok := fromEstimate(d.estimate().Log().Div(base.estimate().Log()), s); ok {
+		return r, nil
+	}
 	prec := bitsFor(s + max(w, 0) + 2*max(-bw, 0) + 24)
 	n := lnFixed(d, prec)
 	return fixedToDecimal(n.Quo(n.Lsh(n, uint(prec)), lnFixed(base, prec)), prec, s)
@@ -336,11 +345,11 @@ func Power(base, exp Decimal) (Decimal, error) {
 	}
 	neg := sb < 0 && exp.isOdd()
 	base = base.Abs()
-	// ln(base) may be as small as the digits of a base near 1 go deep.
-	prec := bitsFor(max(-base.lnWeight(), 0)) + 100
-	f := new(big.Float).SetMantExp(new(big.Float).SetInt(lnFixed(base, prec)), -prec)
-	f.Mul(f, new(big.Float).SetInt(exp.coef()))
-	v, _ := f.Quo(f, new(big.Float).SetInt(pow10(int(exp.scale)))).Float64()
+	logarithm := base.estimate().Log().Mul(exp.estimate())
+	v, ok := logarithm.Float()
+	if !ok {
+		v = logOfPower(base, exp)
+	}
 	if math.Abs(v) > maxResultScale*3.01 {
 		if v > 0 {
 			return Decimal{}, overflow()
@@ -355,7 +364,10 @@ func Power(base, exp Decimal) (Decimal, error) {
 		}
 		return Decimal{header: header{scale: uint16(s)}}, nil
 	}
-	prec = bitsFor(s+24) + int(math.Max(v, 0)*1.4427)
+	if r, ok := fromEstimate(logarithm.Exp(), s); ok && !neg {
+		return r, nil
+	}
+	prec := bitsFor(s+24) + int(math.Max(v, 0)*1.4427)
 	lp := prec + exp.coef().BitLen()
 	x := lnFixed(base, lp)
 	x.Mul(x, exp.coef())
@@ -366,6 +378,15 @@ func Power(base, exp Decimal) (Decimal, error) {
 		r = r.Neg()
 	}
 	return r, err
+}
+
+// logOfPower returns the float nearest to exp times ln(base).
+func logOfPower(base, exp Decimal) float64 {
+	prec := bitsFor(max(-base.lnWeight(), 0)) + 100 // ln(base) is as small as the base is near 1
+	f := new(big.Float).SetMantExp(new(big.Float).SetInt(lnFixed(base, prec)), -prec)
+	f.Mul(f, new(big.Float).SetInt(exp.coef()))
+	v, _ := f.Quo(f, new(big.Float).SetInt(pow10(int(exp.scale)))).Float64()
+	return v
 }
 
 func powerSpecial(base, exp Decimal, sb, se int) (Decimal, error) {

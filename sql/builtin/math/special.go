@@ -3,6 +3,7 @@ package math
 import (
 	"math"
 
+	"datapunk/internal/crmath"
 	"datapunk/internal/fmath"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -28,7 +29,7 @@ func specialFunctions(t function.Table) {
 			return math.Inf(1), nil
 		}
 		if a := math.Abs(x); a < fmath.MinNormal { // math.Lgamma is wrong for these on x86-64
-			return checked(-logOf(a))
+			return checked(-crmath.Log(a))
 		}
 		r, _ := math.Lgamma(x)
 		return checked(r)

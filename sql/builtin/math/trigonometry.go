@@ -4,6 +4,7 @@ import (
 	"math"
 	"strconv"
 
+	"datapunk/internal/crmath"
 	"datapunk/internal/fmath"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
@@ -38,18 +39,18 @@ func within(low, high float64, f func(float64) float64) function.Impl {
 // The values that make the degree functions exact where the manual says so.
 var (
 	thirty, sixty = 30.0, 60.0 // variables: rounded as an argument would be
-	sin30         = sin(thirty * radiansPerDegree)
-	oneMinusCos60 = 1 - cos(sixty*radiansPerDegree)
-	asin05        = asin(0.5)
-	acos05        = acos(0.5)
-	atan1         = atan(1)
+	sin30         = crmath.Sin(thirty * radiansPerDegree)
+	oneMinusCos60 = 1 - crmath.Cos(sixty*radiansPerDegree)
+	asin05        = crmath.Asin(0.5)
+	acos05        = crmath.Acos(0.5)
+	atan1         = crmath.Atan(1)
 	tan45         = sindQ1(45) / cosdQ1(45)
 	cot45         = cosdQ1(45) / sindQ1(45)
 )
 
-func sind0to30(x float64) float64 { return sin(x*radiansPerDegree) / sin30 / 2 }
+func sind0to30(x float64) float64 { return crmath.Sin(x*radiansPerDegree) / sin30 / 2 }
 func cosd0to60(x float64) float64 {
-	return 1 - (1-cos(x*radiansPerDegree))/oneMinusCos60/2
+	return 1 - (1-crmath.Cos(x*radiansPerDegree))/oneMinusCos60/2
 }
 
 func sindQ1(x float64) float64 {
@@ -129,24 +130,24 @@ func cotd(x float64) float64 {
 
 func asindQ1(x float64) float64 {
 	if x <= 0.5 {
-		return asin(x) / asin05 * 30
+		return crmath.Asin(x) / asin05 * 30
 	}
-	return 90 - acos(x)/acos05*60
+	return 90 - crmath.Acos(x)/acos05*60
 }
 
 func acosdQ1(x float64) float64 {
 	if x <= 0.5 {
-		return 90 - asin(x)/asin05*30
+		return 90 - crmath.Asin(x)/asin05*30
 	}
-	return acos(x) / acos05 * 60
+	return crmath.Acos(x) / acos05 * 60
 }
 
 func trigonometry(t function.Table) {
-	t["dsin"], t["dcos"], t["dtan"] = finite(sin), finite(cos), finite(tan)
-	t["dcot"] = finite(func(x float64) float64 { return 1 / tan(x) })
-	t["dasin"], t["dacos"] = within(-1, 1, asin), within(-1, 1, acos)
-	t["datan"] = function.Map1(atan)
-	t["datan2"] = function.Map2(atan2)
+	t["dsin"], t["dcos"], t["dtan"] = finite(crmath.Sin), finite(crmath.Cos), finite(crmath.Tan)
+	t["dcot"] = finite(func(x float64) float64 { return 1 / crmath.Tan(x) })
+	t["dasin"], t["dacos"] = within(-1, 1, crmath.Asin), within(-1, 1, crmath.Acos)
+	t["datan"] = function.Map1(crmath.Atan)
+	t["datan2"] = function.Map2(crmath.Atan2)
 	t["dsind"], t["dcosd"], t["dtand"], t["dcotd"] = finite(sind), finite(cosd), finite(tand), finite(cotd)
 	t["dasind"] = within(-1, 1, func(x float64) float64 {
 		if x >= 0 {
@@ -160,8 +161,8 @@ func trigonometry(t function.Table) {
 		}
 		return 90 + asindQ1(-x)
 	})
-	t["datand"] = function.Map1(func(x float64) float64 { return atan(x) / atan1 * 45 })
-	t["datan2d"] = function.Map2(func(y, x float64) float64 { return atan2(y, x) / atan1 * 45 })
+	t["datand"] = function.Map1(func(x float64) float64 { return crmath.Atan(x) / atan1 * 45 })
+	t["datan2d"] = function.Map2(func(y, x float64) float64 { return crmath.Atan2(y, x) / atan1 * 45 })
 	t["dsinh"], t["dtanh"] = function.Map1(fmath.Sinh), function.Map1(fmath.Tanh)
 	t["dcosh"] = function.Map1(fmath.Cosh)
 	t["dasinh"] = function.Map1(math.Asinh)

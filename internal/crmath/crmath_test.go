@@ -1,4 +1,4 @@
-package math
+package crmath
 
 import (
 	"math"
@@ -39,13 +39,13 @@ func TestExact(t *testing.T) {
 			name string
 			got  float64
 			want *big.Float
-		}{{"exp", expOf(x), e}, {"sin", sin(x), s}, {"cos", cos(x), c}, {"tan", tan(x), new(big.Float).Quo(s, c)}} {
+		}{{"exp", Exp(x), e}, {"sin", Sin(x), s}, {"cos", Cos(x), c}, {"tan", Tan(x), new(big.Float).Quo(s, c)}} {
 			if want, _ := f.want.Float64(); f.got != want {
 				wrong[f.name]++
 			}
 		}
 		// The logarithm of a power is its exponent, if that is rounded once.
-		if y, _ := e.Float64(); math.Abs(logOf(y)-x) > 2.3e-16 {
+		if y, _ := e.Float64(); math.Abs(Log(y)-x) > 2.3e-16 {
 			wrong["ln"]++
 		}
 	}

@@ -1,68 +1,12 @@
-package math
+// Package crmath has correctly rounded elementary functions. They use double-double arithmetic (about 106 bits) and round once.
+// PostgreSQL's C library nearly always rounds correctly too, whereas Go's own functions are often off in the last digit.
+package crmath
 
 import (
 	"math"
 
 	"datapunk/internal/fmath"
 )
-
-// The elementary functions here use double-double arithmetic (about 106 bits) and round once. Their results are thus correctly
-// rounded, as those of PostgreSQL's C library nearly always are. Go's own functions are off in the last digit more often.
-
-// double is a number as high + low, low being at most half a digit of high.
-type double struct{ high, low float64 }
-
-func twoSum(a, b float64) double {
-	s := a + b
-	t := s - a
-	return double{s, (a - (s - t)) + (b - t)}
-}
-
-func quickSum(a, b float64) double {
-	s := a + b
-	return double{s, b - (s - a)}
-}
-
-func twoProduct(a, b float64) double {
-	p := float64(a * b) // the conversion forbids fusing
-	return double{p, math.FMA(a, b, -p)}
-}
-
-func (p double) add(q double) double {
-	s, t := twoSum(p.high, q.high), twoSum(p.low, q.low)
-	s = quickSum(s.high, s.low+t.high)
-	return quickSum(s.high, s.low+t.low)
-}
-
-func (p double) neg() double         { return double{-p.high, -p.low} }
-func (p double) sub(q double) double { return p.add(q.neg()) }
-
-func (p double) mul(q double) double {
-	r := twoProduct(p.high, q.high)
-	return quickSum(r.high, r.low+(p.high*q.low+p.low*q.high))
-}
-
-func (p double) scale(f float64) double { return p.mul(double{f, 0}) }
-
-func (p double) div(q double) double {
-	a := p.high / q.high
-	r := p.sub(q.scale(a))
-	b := r.high / q.high
-	r = r.sub(q.scale(b))
-	return quickSum(a, b).add(double{r.high / q.high, 0})
-}
-
-func (p double) value() float64 { return p.high + p.low }
-
-func (p double) sqrt() double {
-	if p.high == 0 {
-		return p
-	}
-	x := 1 / math.Sqrt(p.high)
-	a := p.high * x
-	rest := p.sub(twoProduct(a, a))
-	return twoSum(a, rest.high*x/2)
-}
 
 // series has the coefficients of a power series in a small number. The leading ones contribute most, and are double-doubles.
 type series struct {
@@ -100,7 +44,7 @@ var (
 	halfPi = double{1.5707963267948966, 6.123233995736766e-17}
 )
 
-// quarterPi3 is π/2 in three parts, for the reduction of large angles.
+// halfPi3 is the third part of π/2, for the reduction of large angles.
 const halfPi3 = -1.4973849048591833e-33
 
 // expPair is e^p for a moderate p.
@@ -117,7 +61,7 @@ func expPair(p double) (double, int) {
 // expTail reports whether an exponent is far outside of the range of floats.
 func expTail(x float64) bool { return !(x > -800 && x < 800) }
 
-func expOf(x float64) float64 {
+func preciseExp(x float64) float64 {
 	if expTail(x) {
 		return fmath.Exp(x)
 	}
@@ -150,21 +94,21 @@ func logPair(x float64) double {
 	return double{y, 0}.add(d).add(ln2.scale(float64(e)))
 }
 
-func logOf(x float64) float64 {
+func preciseLog(x float64) float64 {
 	if !(x > 0) || math.IsInf(x, 0) {
 		return fmath.Log(x)
 	}
 	return logPair(x).value()
 }
 
-func log10Of(x float64) float64 {
+func preciseLog10(x float64) float64 {
 	if !(x > 0) || math.IsInf(x, 0) {
 		return math.Log10(x)
 	}
 	return logPair(x).div(ln10).value()
 }
 
-func powOf(x, y float64) float64 {
+func precisePow(x, y float64) float64 {
 	plain := fmath.Pow(x, y)
 	if plain == 0 || plain-plain != 0 || x == 0 || x-x != 0 || y-y != 0 || y == 0 || math.Abs(x) == 1 {
 		return plain
@@ -215,21 +159,24 @@ func circle(x float64) (s, c double, ok bool) {
 	return s, c, true
 }
 
-func sin(x float64) float64 {
+// Sin returns the sine.
+func Sin(x float64) float64 {
 	if s, _, ok := circle(x); ok && x != 0 {
 		return s.value()
 	}
 	return math.Sin(x)
 }
 
-func cos(x float64) float64 {
+// Cos returns the cosine.
+func Cos(x float64) float64 {
 	if _, c, ok := circle(x); ok {
 		return c.value()
 	}
 	return math.Cos(x)
 }
 
-func tan(x float64) float64 {
+// Tan returns the tangent.
+func Tan(x float64) float64 {
 	if s, c, ok := circle(x); ok && x != 0 {
 		return s.div(c).value()
 	}
@@ -249,14 +196,16 @@ func atanPair(y, x double) double {
 // moderate reports whether the square of x neither overflows nor underflows.
 func moderate(x float64) bool { return math.Abs(x) < 1e150 && math.Abs(x) > 1e-140 }
 
-func atan(x float64) float64 {
+// Atan returns the arctangent.
+func Atan(x float64) float64 {
 	if !moderate(x) {
 		return math.Atan(x)
 	}
 	return atanPair(double{x, 0}, double{1, 0}).value()
 }
 
-func atan2(y, x float64) float64 {
+// Atan2 returns the angle of (x, y).
+func Atan2(y, x float64) float64 {
 	if !moderate(x) || !moderate(y) {
 		return math.Atan2(y, x)
 	}
@@ -266,14 +215,16 @@ func atan2(y, x float64) float64 {
 // leg is √(1 - x²).
 func leg(x float64) double { return double{1, 0}.sub(twoProduct(x, x)).sqrt() }
 
-func asin(x float64) float64 {
+// Asin returns the arcsine.
+func Asin(x float64) float64 {
 	if !moderate(x) || math.Abs(x) >= 1 {
 		return math.Asin(x)
 	}
 	return atanPair(double{x, 0}, leg(x)).value()
 }
 
-func acos(x float64) float64 {
+// Acos returns the arccosine.
+func Acos(x float64) float64 {
 	if !moderate(x) || math.Abs(x) >= 1 {
 		return math.Acos(x)
 	}
