@@ -1,6 +1,8 @@
 package text
 
 import (
+	"unsafe"
+
 	"datapunk/internal/ctype"
 	"datapunk/sql/function"
 	"datapunk/types/collate"
@@ -12,6 +14,28 @@ func caseConversions(t function.Table) {
 	t["initcap"], t["casefold(text)"] = convertCase("initcap", ctype.Rules.Title), convertCase("casefold", ctype.Rules.Fold)
 }
 
+// withASCIIPath returns a faster equivalent of a conversion, whose result is only valid until its next call. Only titles and the
+// Turkic I change ASCII otherwise than by the case bit of all letters.
+func withASCIIPath(convert func(string) string) func(string) string {
+	var first uint64
+	switch convert("Ii") {
+	case "ii":
+		first = 'A'
+	case "II":
+		first = 'a'
+	default:
+		return convert
+	}
+	var buffer []byte
+	return func(s string) string {
+		if len(s) > maxReusedBuffer || !isASCII(s) {
+			return convert(s)
+		}
+		buffer = flipCase(buffer, s, first)
+		return unsafe.String(unsafe.SliceData(buffer), len(buffer))
+	}
+}
+
 func convertCase(name string, conversion func(ctype.Rules) func(string) string) function.Impl {
 	impl := function.Map1C(func(c *function.Call, s string) (string, error) {
 		convert, ok := c.State.(func(string) string)
@@ -20,7 +44,7 @@ func convertCase(name string, conversion func(ctype.Rules) func(string) string) 
 			if name == "casefold" && rules.Kind == ctype.Libc && collate.Bytewise(uint32(c.Collation)) {
 				rules.Kind = ctype.Builtin // C.utf8 stands for pg_c_utf8 at level 15
 			}
-			convert = conversion(rules)
+			convert = withASCIIPath(conversion(rules))
 			c.State = convert
 		}
 		return convert(s), nil

@@ -10,47 +10,56 @@ import (
 	"datapunk/types/vector"
 )
 
-func joinText(dst []byte, c *function.Call, sep []byte, values []*vector.Vector, rows []int) (out []byte, err error) {
-	first := true
-	for k, v := range values {
-		if v.Null(rows[k]) {
-			continue
-		}
-		if !first {
-			dst = append(dst, sep...)
-		}
-		first = false
-		if dst, err = format.Text(dst, c.Env.Format, v, rows[k]); err != nil {
-			return nil, err
+// maxReusedBuffer bounds the buffers that a call keeps for its next row.
+const maxReusedBuffer = 4 << 10
+
+// joinText is concat_ws for row i of the arguments after the separator.
+func joinText(c *function.Call, sep []byte, args []*vector.Vector, i int, out *vector.Vector) (err error) {
+	var rows []int
+	if c.Variadic {
+		var ok bool
+		if args, rows, ok, err = loop.Spread(c, args, i); !ok || err != nil {
+			out.SetNull(i)
+			return err
 		}
 	}
-	return dst, nil
+	buffer, ok := c.State.(*[]byte)
+	if !ok {
+		buffer = new([]byte)
+		c.State = buffer
+	}
+	text, first := (*buffer)[:0], true
+	for k, v := range args {
+		row := i
+		if rows != nil {
+			row = rows[k]
+		}
+		if v.Null(row) {
+			continue
+		} else if !first {
+			text = append(text, sep...)
+		}
+		first = false
+		if text, err = format.Text(text, c.Env.Format, v, row); err != nil {
+			return err
+		}
+	}
+	if out.SetBytes(i, text); cap(text) <= maxReusedBuffer {
+		*buffer = text
+	}
+	return nil
 }
 
 func formats(t function.Table) {
 	t["text_concat"] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-		values, rows, ok, err := loop.Spread(c, args, i)
-		if !ok || err != nil {
-			out.SetNull(i)
-			return err
-		}
-		text, err := joinText(nil, c, nil, values, rows)
-		out.SetBytes(i, text)
-		return err
+		return joinText(c, nil, args, i, out)
 	})
 	t["text_concat_ws"] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 		if args[0].Null(i) {
 			out.SetNull(i)
 			return nil
 		}
-		values, rows, ok, err := loop.Spread(c, args[1:], i)
-		if !ok || err != nil {
-			out.SetNull(i)
-			return err
-		}
-		text, err := joinText(nil, c, args[0].Bytes(i), values, rows)
-		out.SetBytes(i, text)
-		return err
+		return joinText(c, args[0].Bytes(i), args[1:], i, out)
 	})
 	run := function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 		if args[0].Null(i) {

@@ -51,7 +51,7 @@ func (l *lastPattern) take(text string, fold bool) {
 	}
 	l.written = strings.Clone(text) // the vector's memory is used again
 	if text = l.written; fold {
-		text = l.lower(text)
+		text = strings.Clone(l.lower(text))
 	}
 	l.pattern = compile(text)
 }
@@ -154,7 +154,13 @@ func like(env *function.Env, s, p string, bytewise bool) (bool, error) {
 			}
 			work = 0
 		}
-		backS = backS[next(backS, bytewise):]
+		if backS = backS[next(backS, bytewise):]; backP[0] != '_' && backP[0] != '\\' { // skip to where the next literal begins
+			at := strings.IndexByte(backS, backP[0])
+			if at < 0 {
+				return false, nil
+			}
+			backS = backS[at:]
+		}
 		s, p = backS, backP
 	}
 }
@@ -166,7 +172,7 @@ func likeKernel(negate, fold, bytewise bool) function.Impl {
 		last, _ := c.State.(*lastPattern)
 		if last == nil {
 			if last = (&lastPattern{pattern: compile("")}); fold {
-				last.lower = c.Env.CaseRules(c.Collation).Lower()
+				last.lower = withASCIIPath(c.Env.CaseRules(c.Collation).Lower())
 			}
 			c.State = last
 		}

@@ -2,6 +2,7 @@ package text
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -20,16 +21,6 @@ const maxText = 1<<30 - 1
 
 func tooLong() error {
 	return pgerr.New(pgerr.ProgramLimitExceeded, "requested length too large")
-}
-
-// isASCII reports whether characters are bytes.
-func isASCII(s string) bool {
-	for i := range len(s) {
-		if s[i] >= utf8.RuneSelf {
-			return false
-		}
-	}
-	return true
 }
 
 // length counts characters.
@@ -113,6 +104,11 @@ func right(s string, n int32) string {
 }
 
 func reverse(s string) string {
+	if isASCII(s) {
+		b := []byte(s)
+		slices.Reverse(b)
+		return string(b)
+	}
 	b := make([]byte, len(s))
 	at := len(s)
 	for i := 0; i < len(s); {
@@ -231,7 +227,15 @@ func splitPart(s, sep string, n int32) (string, error) {
 		}
 		return "", nil
 	}
-	return nthPart(strings.Split(s, sep), n), nil
+	if n < 0 {
+		return nthPart(strings.Split(s, sep), n), nil
+	}
+	for part := range strings.SplitSeq(s, sep) {
+		if n--; n == 0 {
+			return part, nil
+		}
+	}
+	return "", nil
 }
 
 // nthPart counts from 1, or from the end if n is negative.
