@@ -69,6 +69,17 @@ func (b *Bitmap) Or(c Bitmap) {
 // Without returns the rows of sel whose bit is clear, in the memory of out, which may be that of sel.
 func (b Bitmap) Without(sel, out []int32) []int32 {
 	out, n := slices.Grow(out[:0], len(sel))[:len(sel)], 0
+	const sparse = 12 // with fewer bits than one in so many, copying the runs between them is faster
+	if IsSequence(sel) && b.Count(len(sel)) < len(sel)/sparse {
+		from := 0
+		for w, word := range b[:min(len(b), (len(sel)+63)/64)] {
+			for ; word != 0 && w<<6+bits.TrailingZeros64(word) < len(sel); word &= word - 1 {
+				row := w<<6 + bits.TrailingZeros64(word)
+				n, from = n+copy(out[n:], sel[from:row]), row+1
+			}
+		}
+		return out[:n+copy(out[n:], sel[from:])]
+	}
 	for _, i := range sel {
 		out[n] = i
 		n += 1 - b.Bit(int(i))

@@ -25,7 +25,7 @@ func extremes(t function.Table) {
 	t["any_value(anyelement)"] = agg(func(c *function.Call) function.Aggregator {
 		// If all values compare equal, the first one stays.
 		equal := func(*vector.Vector, int, *vector.Vector, int) int { return 0 }
-		return &extreme{compare: equal, best: vector.New(c.Args[0], 1), limit: firstLimit}
+		return &extreme{total: true, compare: equal, best: vector.New(c.Args[0], 1), limit: firstLimit}
 	})
 }
 
@@ -115,19 +115,36 @@ type extremeOf[T int16 | int32 | int64 | uint64 | float32 | float64] struct {
 	compare func(a, b T) int
 	best    []T
 	some    []bool
+	rows    []int32 // scratch
+}
+
+// extremeValue returns the greatest of some integers if want is positive, and otherwise the least.
+func extremeValue[T cmp.Ordered](values []T, sel []int32, want int) T {
+	best := values[sel[0]]
+	if want > 0 {
+		for _, i := range sel {
+			best = max(best, values[i])
+		}
+		return best
+	}
+	for _, i := range sel {
+		best = min(best, values[i])
+	}
+	return best
 }
 
 func (a *extremeOf[T]) Grow(n int) { a.best, a.some = grow(a.best, n), grow(a.some, n) }
 
 func (a *extremeOf[T]) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	values, nulls, mask := vector.Of[T](args[0]), args[0].Nulls, args[0].Mask()
-	if len(a.best) == 1 && !a.zeros && len(nulls) == 0 && len(sel) > 0 { // whole numbers of one group
-		least, greatest := values[int(sel[0])&mask], values[int(sel[0])&mask]
-		for _, i := range sel {
-			least, greatest = min(least, values[int(i)&mask]), max(greatest, values[int(i)&mask])
+	if len(a.best) == 1 && !a.zeros && mask != 0 { // integers of one group
+		if len(nulls) > 0 {
+			a.rows = nulls.Without(sel, a.rows)
+			sel, nulls = a.rows, nil
 		}
-		values, mask, sel = []T{least, greatest}, -1, []int32{0, 1}
-		groups = []int32{0, 0}
+		if len(sel) > 0 {
+			values, sel = []T{extremeValue(values, sel, a.want)}, vector.Sequence(nil, 1)
+		}
 	}
 	for k, i := range sel {
 		j, g := int(i)&mask, groups[k]
@@ -169,15 +186,16 @@ const firstLimit = 1 << 20
 // extreme is min and max by a type's order. Values replaced stay in best's heap
 // until it passes limit.
 type extreme struct {
-	same      bool // equal values look alike
-	total     bool // compare cannot fail
-	undecided bool // there is no collation, so that a second value is an error
-	want      int
-	compare   kernel.Compare
-	best      *vector.Vector
-	n         int
-	limit     int
-	err       error // the first failure of compare
+	same         bool // equal values look alike
+	total        bool // compare cannot fail
+	undecided    bool // there is no collation, so that a second value is an error
+	want         int
+	compare      kernel.Compare
+	best         *vector.Vector
+	n            int
+	limit        int
+	err          error   // the first failure of compare
+	rows, groups []int32 // scratch
 }
 
 // Orderless reports whether it does not matter which of equal values is kept.
@@ -198,16 +216,12 @@ func (a *extreme) Grow(n int) {
 
 func (a *extreme) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	v := args[0]
-	values, scale, scaled := v.Scaled()
+	sel, groups = a.candidates(groups, v, sel)
 	for k, i := range sel {
 		if v.Null(int(i)) {
 			continue
 		}
 		g := int(groups[k])
-		if best, same, ok := a.best.Scaled(); scaled && ok && same == scale && !a.best.Nulls.Get(g) &&
-			cmp.Compare(values[v.Index(int(i))], best[g]) != a.want {
-			continue
-		}
 		if a.undecided && !a.best.Nulls.Get(g) {
 			return function.IndeterminateCollationError(function.Comparison)
 		}
@@ -224,6 +238,26 @@ func (a *extreme) Add(groups []int32, args []*vector.Vector, sel []int32) error 
 		a.limit = max(firstLimit, 4*fresh.HeapBytes())
 	}
 	return a.err
+}
+
+// candidates leaves out rows that cannot replace the value of their group, where that is quick to see.
+func (a *extreme) candidates(groups []int32, v *vector.Vector, sel []int32) (rows, ofGroups []int32) {
+	values, scale, scaled := v.Scaled()
+	best, bestScale, bestScaled := a.best.Scaled()
+	rows, ofGroups = a.rows[:0], a.groups[:0]
+	switch empty := a.best.Nulls; {
+	case a.want == 0 && a.n == 1 && !empty.Get(0):
+	case scaled && bestScaled && scale == bestScale && !v.Const:
+		for k, i := range sel {
+			if g := groups[k]; (values[i] > best[g]) == (a.want > 0) && values[i] != best[g] || empty.Get(int(g)) {
+				rows, ofGroups = append(rows, i), append(ofGroups, g)
+			}
+		}
+	default:
+		return sel, groups
+	}
+	a.rows, a.groups = rows, ofGroups
+	return rows, ofGroups
 }
 
 func (a *extreme) Merge(other function.Aggregator, from, to int) error {
