@@ -95,6 +95,7 @@ const (
 	MinCodedCaseRows       = normal*16 + small*2      // those from which the constant results of CASE get dictionary codes
 	ArrayCastElements      = normal*(1<<14) + small*7 // the elements of an array that are cast at once
 	MinDenseArithmeticRows = normal*32 + small*2      // above so many rows, numeric arithmetic runs over whole slices
+	MinCodedDateRows       = normal*4096 + small*2    // after so many dates, a function is computed once for each day
 	MinCachedBucketRows    = normal*16 + small*2      // from so many on, dates are truncated through caches
 	MinTypedValuesRows     = normal*4 + small*2       // an INSERT with so many rows reads its literals as the types of their columns
 )
@@ -181,20 +182,21 @@ const (
 
 // Plans that are considered only for large inputs. Costs are in µs.
 const (
-	MinSpooledRows          = normal*1000 + small*7     // the table that a correlated subquery may read from a hash table
-	MinLoopInvariantRows    = normal*200 + small*3      // the table that is cached for a recursion
-	MinWindowJoinRows       = normal*100_000 + small*11 // the input of a window that may become a hash join
-	MinKeylessJoinPairs     = normal*1000 + small*13    // below so many pairs of rows, a nested loop is good enough
-	MinStreamedJoinRows     = normal*10_000 + small*7   // the rows that a nested loop with a single row would lose by materializing
-	MinRuntimeFilterRows    = normal*8192 + small*7     // the table for which a runtime filter is assumed to save time
-	MinSkippedGroupRows     = normal*64 + small*3       // the groups of which a scan reads only the first rows
-	MinCommonSubplanCost    = normal*2000 + small*13    // a subplan that may be computed once for several readers
-	MinEagerAggregationCost = normal*5000 + small*11    // a join below which rows may be aggregated
-	MinAsOfJoinCost         = normal*1000 + small*7     // the lookups that an as-of join may replace
-	MinPeekCost             = normal*1000 + small*7     // the build side before which the probe side is tested for a row
-	MinAdaptiveExistsCost   = normal*10_000 + small*13  // an EXISTS that gets a second plan
-	MinAdaptiveLimitCost    = normal*300 + small*7      // an ordered scan under LIMIT that gets a second plan
-	MinMemoizeCost          = normal*200 + small*7      // all rescans of a node that may be memoized
+	MinSpooledRows             = normal*1000 + small*7     // the table that a correlated subquery may read from a hash table
+	MinLoopInvariantRows       = normal*200 + small*3      // the table that is cached for a recursion
+	MinWindowJoinRows          = normal*100_000 + small*11 // the input of a window that may become a hash join
+	MinCommonSubexpressionRows = normal*2000 + small*2     // the input from which a repeated call is computed once
+	MinKeylessJoinPairs        = normal*1000 + small*13    // below so many pairs of rows, a nested loop is good enough
+	MinStreamedJoinRows        = normal*10_000 + small*7   // the rows that a nested loop with a single row would lose by materializing
+	MinRuntimeFilterRows       = normal*8192 + small*7     // the table for which a runtime filter is assumed to save time
+	MinSkippedGroupRows        = normal*64 + small*3       // the groups of which a scan reads only the first rows
+	MinCommonSubplanCost       = normal*2000 + small*13    // a subplan that may be computed once for several readers
+	MinEagerAggregationCost    = normal*5000 + small*11    // a join below which rows may be aggregated
+	MinAsOfJoinCost            = normal*1000 + small*7     // the lookups that an as-of join may replace
+	MinPeekCost                = normal*1000 + small*7     // the build side before which the probe side is tested for a row
+	MinAdaptiveExistsCost      = normal*10_000 + small*13  // an EXISTS that gets a second plan
+	MinAdaptiveLimitCost       = normal*300 + small*7      // an ordered scan under LIMIT that gets a second plan
+	MinMemoizeCost             = normal*200 + small*7      // all rescans of a node that may be memoized
 )
 
 // Bulk changes.

@@ -1,7 +1,10 @@
 package eval
 
 import (
+	"slices"
+
 	"datapunk/internal/optimization"
+	"datapunk/internal/threshold"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -17,6 +20,7 @@ type minMax struct {
 	t         *types.Type
 	greater   bool
 	undecided bool // there is no collation, so that a second value is an error
+	rows      []int32
 	output
 }
 
@@ -33,37 +37,65 @@ func newMinMax(n *expr.MinMax, env *function.Env, args []step) step {
 
 func (s *minMax) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	s.out.Init(s.t, rowsFor(b, sel))
-	for _, i := range sel {
-		s.out.SetNull(int(i))
-	}
 	var failed *vector.RowError
-	for _, a := range s.args {
+	for k, a := range s.args {
 		v, err := upTo(a, b, &sel, &failed)
 		if err != nil {
 			return nil, err
 		}
-		for at, i := range sel {
-			k := int(i)
-			if v.Null(k) {
-				continue
+		rows := sel
+		if k > 0 && s.undecided {
+			if at := slices.IndexFunc(sel, func(i int32) bool { return !v.Null(int(i)) && !s.out.Null(int(i)) }); at >= 0 {
+				sel, failed = sel[:at], &vector.RowError{Row: int(sel[at]), Err: function.IndeterminateCollationError(function.Comparison)}
 			}
-			if s.out.Nulls.Get(k) {
-				s.out.Set(k, v, k)
-				continue
-			}
-			if s.undecided {
-				sel, failed = sel[:at], &vector.RowError{Row: k, Err: function.IndeterminateCollationError(function.Comparison)}
-				break
-			}
-			if c := s.less(v, k, &s.out, k); c < 0 && !s.greater || c > 0 && s.greater {
-				s.out.Set(k, v, k)
-			}
+		}
+		if k > 0 && len(sel) > 0 {
+			rows = s.beaten(v, sel)
 		}
 		if s.classes != nil && s.classes.err != nil {
 			return nil, s.classes.Err()
+		} else if len(sel) > 0 && len(rows) > 0 {
+			s.out.SetRows(v, rows)
 		}
 	}
 	return result(&s.out, failed)
+}
+
+// beaten returns the rows in which v replaces the result so far.
+func (s *minMax) beaten(v *vector.Vector, sel []int32) []int32 {
+	s.rows = slices.Grow(s.rows[:0], len(sel))[:len(sel)]
+	if len(sel) > 1 && s.classes == nil && (s.t.Category == 'N' || s.t.Category == 'D') {
+		switch v.Phys() {
+		case types.Int32:
+			return beatenIntegers[int32](s, v, sel)
+		case types.Int64:
+			return beatenIntegers[int64](s, v, sel)
+		}
+	}
+	rows := s.rows[:0]
+	for _, i := range sel {
+		if k := int(i); v.Null(k) {
+			continue
+		} else if s.out.Nulls.Get(k) {
+			rows = append(rows, i)
+		} else if c := s.less(v, k, &s.out, k); c < 0 && !s.greater || c > 0 && s.greater {
+			rows = append(rows, i)
+		}
+	}
+	return rows
+}
+
+func beatenIntegers[T int32 | int64](s *minMax, v *vector.Vector, sel []int32) []int32 {
+	values, mask, best, rows, n := vector.Of[T](v), v.Mask(), vector.Of[T](&s.out), s.rows, 0
+	for _, i := range sel { // without an unpredictable branch
+		beats := 0
+		if (values[int(i)&mask] > best[i]) == s.greater {
+			beats = 1
+		}
+		rows[n] = i
+		n += (beats | s.out.Nulls.Bit(int(i))) &^ v.Nulls.Bit(int(i)&mask)
+	}
+	return rows[:n]
 }
 
 // nullIf is a value that becomes null where it equals another.
@@ -288,7 +320,7 @@ func (s *anyAll) rows(b *vector.Batch, left, arrays *vector.Vector, sel []int32,
 				s.seek(left, int(sel[0]), s.items)
 				return result(&s.out, failed)
 			}
-			if s.equal != nil && s.items.N >= leastHashed && s.op.env.uses(optimization.HashedInList) {
+			if s.equal != nil && (s.items.N >= leastHashed || len(sel) >= threshold.MinFusedRows && fewIntegers(s.items) != nil) && s.op.env.uses(optimization.HashedInList) {
 				if s.among, err = newAmong(s.items, s.equal, s.under, s.op.env); err != nil {
 					return nil, err
 				}

@@ -2,6 +2,7 @@ package eval
 
 import (
 	"slices"
+	"strings"
 
 	"math"
 	"strconv"
@@ -511,8 +512,8 @@ func (s *cast) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 		return result(&relabelled, failed)
 	}
 	s.out.Init(s.t, rowsFor(b, sel))
-	s.printsDirectly = len(sel) > 1 && (s.t == types.Text || s.t == types.Varchar) && s.mod < 0 && v.Phys() != types.Bytes &&
-		(v.Type.Category == 'N' || v.Type.Category == 'D') && s.env.uses(optimization.BatchKernels)
+	s.printsDirectly = len(sel) > 1 && (s.t == types.Text || s.t == types.Varchar) && s.mod < 0 &&
+		(v.Type == types.UUID || v.Phys() != types.Bytes && strings.IndexByte("NDT", byte(v.Type.Category)) >= 0) && s.env.uses(optimization.BatchKernels)
 	if len(sel) > 0 && v.Const {
 		sel = sel[:1]
 		defer func() {

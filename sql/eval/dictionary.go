@@ -22,6 +22,7 @@ type byCode struct {
 	own       *vector.Dictionary // the dictionary of the results, whose codes are their indexes
 	fresh, at []int32
 	scratch   []byte
+	days      dayCoder
 	spent     int // the cost of clearing places, minus what later rows have saved
 }
 
@@ -62,14 +63,22 @@ func (s *call) period() uint64 {
 // compute writes the results of some rows to out. If it is not done, the step is to compute all rows itself: it does so where a
 // row fails.
 func once(memory **byCode, period uint64, args []*vector.Vector, sel []int32, n int, out *vector.Vector, compute func(sel []int32) error) (done bool, err error) {
-	d, codes := coded(args)
-	if d == nil || *memory == never {
+	v := varying(args)
+	if v == nil || *memory == never {
 		return false, nil
 	}
-	if *memory == nil {
+	d, codes := v.Codes()
+	if d == nil && v.Type != types.Date {
+		return false, nil
+	} else if *memory == nil {
 		*memory = &byCode{}
 	}
 	m := *memory
+	if d == nil {
+		if d, codes = m.days.code(v, sel, n); d == nil {
+			return false, nil
+		}
+	}
 	if m.period != period {
 		m.of, m.period = nil, period
 	}
@@ -99,22 +108,20 @@ func once(memory **byCode, period uint64, args []*vector.Vector, sel []int32, n 
 	return true, nil
 }
 
-// coded finds the one argument that is no constant, and gives its codes if it has some.
-func coded(args []*vector.Vector) (d *vector.Dictionary, codes []int32) {
+// varying returns the only argument that is no constant, or nil.
+func varying(args []*vector.Vector) (only *vector.Vector) {
 	for _, v := range args {
 		switch {
 		case v == nil || v.Const && v.HeapBytes() > mostConstant:
-			return nil, nil
+			return nil
 		case v.Const:
-		case d != nil || v.Phys() == types.Numeric: // numbers of one scale are quick as they are
-			return nil, nil
+		case only != nil || v.Phys() == types.Numeric: // numbers of one scale are quick as they are
+			return nil
 		default:
-			if d, codes = v.Codes(); d == nil {
-				return nil, nil
-			}
+			only = v
 		}
 	}
-	return d, codes
+	return only
 }
 
 // turnTo forgets the results unless they are of this dictionary and these constants.

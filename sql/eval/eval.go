@@ -610,7 +610,7 @@ func (s *call) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	n := rowsFor(b, sel)
 	if constant {
 		sel, n = oneSel, 1
-	} else if s.expensive && len(sel) > 1 && pure(s.fn) && s.env.uses(optimization.DictionaryEvaluation) {
+	} else if (s.expensive || s.fn.Impl.RowWise) && len(sel) > 1 && pure(s.fn) && s.env.uses(optimization.DictionaryEvaluation) {
 		done, err := once(&s.coded, s.period(), s.vals, sel, n, &s.out, func(sel []int32) error {
 			_, err := s.rows(b, sel, n, false, nil)
 			return err

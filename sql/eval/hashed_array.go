@@ -14,13 +14,14 @@ const leastHashed = 4
 
 // among is a hash table of an array's elements, for x = ANY ('{…}') and x <> ALL ('{…}') with long lists.
 type among struct {
-	items *vector.Vector
-	slots []int32 // index into items plus 1, or 0 if free; the length is a power of two
-	hash  []uint64
-	nulls bool
-	equal kernel.Compare
-	under types.OID   // the collation by which values are equal
-	words [][2]uint64 // the views of few short texts, or nil
+	items    *vector.Vector
+	slots    []int32 // index into items plus 1, or 0 if free; the length is a power of two
+	hash     []uint64
+	nulls    bool
+	equal    kernel.Compare
+	under    types.OID   // the collation by which values are equal
+	words    [][2]uint64 // the views of few short texts, or nil
+	integers []int64     // likewise
 }
 
 // maxScanned is the number of items up to which comparing with all of them is faster than hashing.
@@ -56,8 +57,33 @@ func (s *anyAll) scan(left *vector.Vector, sel []int32) {
 	s.out.Nulls.Or(left.Nulls)
 }
 
+// fewIntegers returns the items, if they are few integers or dates without nulls.
+func fewIntegers(items *array.Array) (list []int64) {
+	v := items.Elems
+	if t := v.Type.Root(); items.N > maxScanned || !types.IsInteger(t) && t != types.Date || v.Nulls.Any() {
+		return nil
+	}
+	for i := range items.N {
+		list = append(list, integer(v, i))
+	}
+	return list
+}
+
+// scanIntegers is scan by integers.
+func scanIntegers[T int16 | int32 | int64](s *anyAll, left *vector.Vector, sel []int32) {
+	results, values, items := vector.Of[bool](&s.out), vector.Of[T](left), s.among.integers
+	for _, i := range sel {
+		value, difference := int64(values[i]), ^uint64(0)
+		for _, item := range items {
+			difference = min(difference, uint64(item^value))
+		}
+		results[i] = (difference == 0) != s.all
+	}
+	s.out.Nulls.Or(left.Nulls)
+}
+
 func newAmong(items *array.Array, equal kernel.Compare, collation types.OID, env *Env) (*among, error) {
-	a := &among{items: items.Elems, equal: equal, hash: make([]uint64, items.N), under: collation, words: inlineWords(items, collation)}
+	a := &among{items: items.Elems, equal: equal, hash: make([]uint64, items.N), under: collation, words: inlineWords(items, collation), integers: fewIntegers(items)}
 	size := 2
 	for size < 2*items.N {
 		size *= 2
@@ -121,6 +147,16 @@ func (a *among) find(v *vector.Vector, i int, hash uint64) (at uint64, found boo
 func (s *anyAll) look(left *vector.Vector, sel []int32, rows int) {
 	if s.among.words != nil && !left.Const {
 		s.scan(left, sel)
+		return
+	} else if s.among.integers != nil && !left.Const {
+		switch left.Phys() {
+		case types.Int16:
+			scanIntegers[int16](s, left, sel)
+		case types.Int32:
+			scanIntegers[int32](s, left, sel)
+		default:
+			scanIntegers[int64](s, left, sel)
+		}
 		return
 	}
 	values := vector.Of[bool](&s.out)

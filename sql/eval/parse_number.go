@@ -39,6 +39,8 @@ func (s *cast) parseNumber(text []byte, i int) bool {
 		return false
 	case s.t == types.Float8: // both operands are exact, so the quotient is correctly rounded
 		vector.Of[float64](&s.out)[i] = float64(value) / math.Pow10(scale)
+	case s.t == types.NumericType && s.mod < 0:
+		s.out.SetScaled(i, value, scale)
 	case s.t == types.Int8 && scale == 0:
 		vector.Of[int64](&s.out)[i] = value
 	case s.t == types.Int4 && scale == 0 && value == int64(int32(value)):

@@ -150,6 +150,7 @@ func (f *Func) Results() []types.Field {
 type Impl struct {
 	Eval     Kernel
 	CanRaise bool // Eval may return an error for some arguments
+	RowWise  bool // Eval calls a function for each row, which takes longer than looking up its result
 	// Whole is an optional scalar fast path of Eval for two integers. It represents true as 1. Where Eval would fail, it
 	// returns ok = false. The caller must check that the result fits its type.
 	Whole       func(a, b int64) (result int64, ok bool)

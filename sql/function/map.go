@@ -87,13 +87,35 @@ func Map2[A, B, R any](f func(A, B) R) Impl {
 
 // Map1E is a strict function of one argument that can fail.
 func Map1E[A, R any](f func(A) (R, error)) Impl {
-	return Map1C(func(_ *Call, a A) (R, error) { return f(a) })
+	return rowWise(func(_ *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+		a, r := argumentOf[A](args[0]), resultOf[R](out)
+		for _, i := range sel {
+			value, err := f(a.at(int(i)))
+			if err != nil {
+				return &vector.RowError{Row: int(i), Err: err}
+			}
+			r.set(int(i), value)
+		}
+		return nil
+	})
 }
 
 // Map2E is a strict function of two arguments that can fail.
 func Map2E[A, B, R any](f func(A, B) (R, error)) Impl {
-	return Map2C(func(_ *Call, a A, b B) (R, error) { return f(a, b) })
+	return rowWise(func(_ *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+		a, b, r := argumentOf[A](args[0]), argumentOf[B](args[1]), resultOf[R](out)
+		for _, i := range sel {
+			value, err := f(a.at(int(i)), b.at(int(i)))
+			if err != nil {
+				return &vector.RowError{Row: int(i), Err: err}
+			}
+			r.set(int(i), value)
+		}
+		return nil
+	})
 }
+
+func rowWise(kernel Kernel) Impl { return Impl{Eval: kernel, CanRaise: true, RowWise: true} }
 
 // Map3E is a strict function of three arguments that can fail.
 func Map3E[A, B, C, R any](f func(A, B, C) (R, error)) Impl {
@@ -102,47 +124,47 @@ func Map3E[A, B, C, R any](f func(A, B, C) (R, error)) Impl {
 
 // Map0C is a function without arguments that sees its call.
 func Map0C[R any](f func(*Call) (R, error)) Impl {
-	return Impl{CanRaise: true, Eval: func(call *Call, _ []*vector.Vector, sel []int32, out *vector.Vector) error {
+	return rowWise(func(call *Call, _ []*vector.Vector, sel []int32, out *vector.Vector) error {
 		return each(sel, out, func(int) (R, error) { return f(call) })
-	}}
+	})
 }
 
 // Map1C is a strict function of one argument that sees its call.
 func Map1C[A, R any](f func(*Call, A) (R, error)) Impl {
-	return Impl{CanRaise: true, Eval: func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+	return rowWise(func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		a := argumentOf[A](args[0])
 		return each(sel, out, func(i int) (R, error) { return f(call, a.at(i)) })
-	}}
+	})
 }
 
 // Map2C is a strict function of two arguments that sees its call.
 func Map2C[A, B, R any](f func(*Call, A, B) (R, error)) Impl {
-	return Impl{CanRaise: true, Eval: func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+	return rowWise(func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		a := argumentOf[A](args[0])
 		b := argumentOf[B](args[1])
 		return each(sel, out, func(i int) (R, error) { return f(call, a.at(i), b.at(i)) })
-	}}
+	})
 }
 
 // Map3C is a strict function of three arguments that sees its call.
 func Map3C[A, B, C, R any](f func(*Call, A, B, C) (R, error)) Impl {
-	return Impl{CanRaise: true, Eval: func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+	return rowWise(func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		a := argumentOf[A](args[0])
 		b := argumentOf[B](args[1])
 		c := argumentOf[C](args[2])
 		return each(sel, out, func(i int) (R, error) { return f(call, a.at(i), b.at(i), c.at(i)) })
-	}}
+	})
 }
 
 // Map4C is a strict function of four arguments that sees its call.
 func Map4C[A, B, C, D, R any](f func(*Call, A, B, C, D) (R, error)) Impl {
-	return Impl{CanRaise: true, Eval: func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+	return rowWise(func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		a := argumentOf[A](args[0])
 		b := argumentOf[B](args[1])
 		c := argumentOf[C](args[2])
 		d := argumentOf[D](args[3])
 		return each(sel, out, func(i int) (R, error) { return f(call, a.at(i), b.at(i), c.at(i), d.at(i)) })
-	}}
+	})
 }
 
 func each[R any](sel []int32, out *vector.Vector, f func(i int) (R, error)) error {
@@ -161,12 +183,12 @@ func each[R any](sel []int32, out *vector.Vector, f func(i int) (R, error)) erro
 // itself, nulls included: for functions that are not strict, may return null
 // (out.SetNull), or build their result in place.
 func Row(f func(c *Call, args []*vector.Vector, i int, out *vector.Vector) error) Impl {
-	return Impl{CanRaise: true, Eval: func(c *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+	return rowWise(func(c *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		for _, i := range sel {
 			if err := f(c, args, int(i), out); err != nil {
 				return &vector.RowError{Row: int(i), Err: err}
 			}
 		}
 		return nil
-	}}
+	})
 }

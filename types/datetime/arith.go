@@ -278,6 +278,9 @@ func (v Interval) order() (days, micros int64) {
 
 // Cmp orders intervals by their length with months of 30 days.
 func (v Interval) Cmp(w Interval) int {
+	if v.Months == w.Months && v.Days == w.Days {
+		return cmp.Compare(v.Micros, w.Micros)
+	}
 	d1, u1 := v.order()
 	d2, u2 := w.order()
 	switch {

@@ -58,22 +58,23 @@ func (in *charInput) render(format string) (string, bool, error) {
 		in.wday = weekday(jd)
 		in.yday = jd - julian(in.year, 1, 1) + 1
 	}
-	var b strings.Builder
-	for _, n := range parseTemplate(format) {
+	b, nodes := make([]byte, 0, 64), parseTemplate(format)
+	for i := range nodes {
+		n := &nodes[i]
 		if n.kind != nodeAction {
-			b.WriteString(n.text)
+			b = append(b, n.text...)
 			continue
 		}
-		s, number, err := in.action(&n)
+		s, number, err := in.action(n)
 		if err != nil {
 			return "", false, err
 		}
 		if number && n.th {
 			s += numeric.Ordinal(s, n.thUpper)
 		}
-		b.WriteString(s)
+		b = append(b, s...)
 	}
-	return b.String(), true, nil
+	return string(b), true, nil
 }
 
 // year as people write it.
@@ -101,10 +102,10 @@ func (in *charInput) action(n *node) (s string, number bool, err error) {
 		return zeroed(int64(v), width), true, nil
 	}
 	text := func(s string, width int) (string, bool, error) {
-		if n.fm || n.tm {
-			width = 0
+		if s = inCase(n.pat.name, s); n.fm || n.tm || len(s) >= width {
+			return s, false, nil
 		}
-		return fmt.Sprintf("%-*s", width, inCase(n.pat.name, s)), false, nil
+		return s + strings.Repeat(" ", width-len(s)), false, nil
 	}
 	id := n.pat.id
 	if in.interval {
@@ -288,8 +289,10 @@ func (in *charInput) action(n *node) (s string, number bool, err error) {
 
 // zeroed formats a number, padded with zeros to a width that includes its sign.
 func zeroed(v int64, width int) string {
-	const zeros = "00000000"
-	if v < 0 || width > len(zeros) {
+	const zeros, small = "00000000", "00010203040506070809"
+	if width == 2 && uint64(v) < 10 {
+		return small[2*v : 2*v+2]
+	} else if v < 0 || width > len(zeros) {
 		return fmt.Sprintf("%0*d", width, v)
 	}
 	s := strconv.FormatInt(v, 10)

@@ -164,13 +164,13 @@ func findPattern(f string) *pattern {
 	return nil
 }
 
-// inCase gives a name the case in which the pattern is written.
+// inCase gives a name the case in which the pattern is written: MONTH, Month or month.
 func inCase(pat, name string) string {
 	switch {
-	case pat == strings.ToUpper(pat):
-		return strings.ToUpper(name)
-	case pat == strings.ToLower(pat):
+	case pat[0] >= 'a':
 		return strings.ToLower(name)
+	case pat[1] < 'a':
+		return strings.ToUpper(name)
 	}
 	return name
 }

@@ -1,9 +1,11 @@
 package datetime
 
 import (
+	"slices"
 	"strings"
 	"time"
 
+	"datapunk/internal/optimization"
 	"datapunk/internal/threshold"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -27,20 +29,39 @@ const (
 
 func ordinary(t int64) bool { return uint64(t+maxDays*day) < 2*maxDays*day }
 
-// dayCache is a direct-mapped cache by biased day number.
-type dayCache [2048]struct {
+// dayCache is a direct-mapped cache by biased day number. It grows when days collide.
+type dayCache []dayEntry
+
+type dayEntry struct {
 	day   uint32
 	ok    bool
 	value int64
 }
+
+const firstCachedDays, maxCachedDays = 256, 16384
+
+// claim returns the entry for a day that is not cached.
+func (c *dayCache) claim(number uint32) *dayEntry {
+	if old := *c; len(old) < maxCachedDays && old.at(number).day != 0 {
+		*c = make(dayCache, 4*len(old))
+		for _, e := range old {
+			if e.day != 0 {
+				*c.at(e.day) = e
+			}
+		}
+	}
+	return c.at(number)
+}
+
+func (c dayCache) at(number uint32) *dayEntry { return &c[number&uint32(len(c)-1)] }
 
 // buckets is the state of a call.
 type buckets struct {
 	named            datetime.LastZone
 	zone             *datetime.Zone
 	unit             string
-	offsets, results *dayCache // by UTC day, by local day
-	local            []uint64  // biased local times, by row
+	offsets, results dayCache // by UTC day, by local day
+	local            []uint64 // biased local times, by row
 	rows, others     []int32
 }
 
@@ -66,18 +87,26 @@ func dayOffset(z *datetime.Zone, t int64) (int64, bool) {
 // localize computes local times. It divides sel into rows, which have one, and others.
 func (b *buckets) localize(z *datetime.Zone, unit string, times []int64, sel []int32) {
 	if b.zone != z || b.unit != unit {
-		b.zone, b.unit, b.offsets, b.results = z, strings.Clone(unit), new(dayCache), new(dayCache)
+		b.zone, b.unit, b.offsets, b.results = z, strings.Clone(unit), make(dayCache, firstCachedDays), make(dayCache, firstCachedDays)
 	}
 	if len(b.local) < len(times) {
 		b.local, b.rows = make([]uint64, len(times)), make([]int32, len(times))
 	}
 	b.others = b.others[:0]
-	offsets, local, rows, n := b.offsets, b.local, b.rows[:len(sel)], 0
+	local, rows, n := b.local, b.rows[:len(sel)], 0
+	if z == datetime.UTC && !slices.ContainsFunc(sel, func(i int32) bool {
+		local[i] = uint64(times[i] + bias)
+		return !ordinary(times[i])
+	}) {
+		b.rows = rows[:copy(rows, sel)]
+		return
+	}
 	for _, i := range sel {
 		t := times[i]
 		number := uint32(uint64(t+bias) / day)
-		e := &offsets[number%uint32(len(offsets))]
+		e := b.offsets.at(number)
 		if e.day != number {
+			e = b.offsets.claim(number)
 			if e.day, e.ok = number, ordinary(t); e.ok {
 				e.value, e.ok = dayOffset(z, t)
 			}
@@ -94,15 +123,16 @@ func (b *buckets) localize(z *datetime.Zone, unit string, times []int64, sel []i
 
 // daily computes a function that depends only on the local date. It reports whether that succeeded.
 func daily[R int64 | float64](b *buckets, times []int64, out []R, f func(timestamp) (int64, error)) bool {
-	results, local := b.results, b.local
+	local := b.local
 	for _, i := range b.rows {
 		number := uint32(local[i] / day)
-		e := &results[number%uint32(len(results))]
+		e := b.results.at(number)
 		if e.day != number {
 			value, err := f(timestamp(times[i]))
 			if err != nil {
 				return false
 			}
+			e = b.results.claim(number)
 			e.day, e.value = number, value
 		}
 		out[i] = R(e.value)
@@ -126,13 +156,13 @@ func namedZone(arg int) zoneSource {
 type bucketKernel func(b *buckets, times []int64, out *vector.Vector) bool
 
 // batchable reports whether many rows differ only in one argument.
-func batchable(args []*vector.Vector, varying int, sel []int32) bool {
+func batchable(c *function.Call, args []*vector.Vector, varying int, sel []int32) bool {
 	for k, v := range args {
 		if v.Const == (k == varying) {
 			return false
 		}
 	}
-	return len(sel) >= threshold.MinCachedBucketRows
+	return len(sel) >= threshold.MinCachedBucketRows && c.Env.Uses(optimization.BatchKernels)
 }
 
 // bucketed puts a fast kernel before a function of a timestamp, or of a text and a timestamp.
@@ -140,7 +170,7 @@ func bucketed(impl function.Impl, source zoneSource, fast bucketKernel) function
 	general := impl.Eval
 	impl.Eval = func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		arg := min(1, len(args)-1)
-		if !batchable(args, arg, sel) {
+		if !batchable(c, args, arg, sel) {
 			return general(c, args, sel, out)
 		}
 		b, times, unit := bucketsOf(c), vector.Of[int64](args[arg]), ""
@@ -169,6 +199,8 @@ func timeBuckets(t function.Table) {
 		t[name+"_mi_interval"] = shifted(t[name+"_mi_interval"], source, -1)
 		t[name+"_bin"] = binned(t[name+"_bin"])
 	}
+	t["extract_time"], t["time_part"] = timeFields(t["extract_time"]), timeFields(t["time_part"])
+	t["extract_interval"], t["interval_part"] = intervalFields(t["extract_interval"]), intervalFields(t["interval_part"])
 	t["timestamptz_trunc_zone"] = bucketed(t["timestamptz_trunc_zone"], namedZone(2), truncate)
 	t["timestamptz_zone"] = bucketed(t["timestamptz_zone"], namedZone(0), localTimes)
 	t["timestamptz_timestamp"] = bucketed(t["timestamptz_timestamp"], sessionZone, localTimes)
@@ -234,6 +266,8 @@ func (b *buckets) roundDown(times, out []int64, length uint64) {
 
 func extractField(b *buckets, times []int64, out *vector.Vector) bool {
 	switch b.unit {
+	case "second":
+		return putMicros(b.rows, out, func(i int32) int64 { return int64(b.local[i] % uint64(minute)) })
 	case "minute", "hour", "day", "dow", "isodow", "doy", "week", "month", "quarter", "year", "isoyear":
 		if out.Phys() == types.Float64 {
 			return integerField(b, times, vector.Of[float64](out))
@@ -264,33 +298,17 @@ func integerField[R int64 | float64](b *buckets, times []int64, out []R) bool {
 	return true
 }
 
-// epochs extracts the epoch as float8 or numeric, and reports whether it could for all rows.
+// epochs extracts the epoch, and reports whether it could for all rows.
 func epochs(times []int64, sel []int32, out *vector.Vector) bool {
-	if out.Phys() == types.Float64 {
-		r := vector.Of[float64](out)
-		for _, i := range sel {
-			if !ordinary(times[i]) {
-				return false
-			}
-			r[i] = float64(times[i]+unixEpoch) / second
-		}
-		return true
-	}
-	r := out.Scale(6)
-	for _, i := range sel {
-		if r == nil || !ordinary(times[i]) {
-			return false
-		}
-		r[i] = times[i] + unixEpoch
-	}
-	return true
+	return !slices.ContainsFunc(sel, func(i int32) bool { return !ordinary(times[i]) }) &&
+		putMicros(sel, out, func(i int32) int64 { return times[i] + unixEpoch })
 }
 
 // binned makes date_bin check a constant stride and origin once per batch.
 func binned(impl function.Impl) function.Impl {
 	general := impl.Eval
 	impl.Eval = func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-		if !batchable(args, 1, sel) {
+		if !batchable(c, args, 1, sel) {
 			return general(c, args, sel, out)
 		}
 		stride, origin := vector.Of[interval](args[0])[0], vector.Of[timestamp](args[2])[0]

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
+	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
 )
@@ -42,10 +43,41 @@ func toUTC(c *function.Call, t timestamp) timestamp {
 
 func dateUTC(c *function.Call, d date) timestamp { return toUTC(c, asTimestamp(d)) }
 
-func mixed[A, B any](f func(c *function.Call, a A, b B) int) loop.Order {
-	return func(c *function.Call, a *vector.Vector, i int, b *vector.Vector, j int) int {
-		return f(c, vector.Of[A](a)[i], vector.Of[B](b)[j])
+// operand converts the selected rows of a comparison's operand to timestamps, in scratch if they are not yet.
+type operand func(c *function.Call, v *vector.Vector, sel []int32, scratch *vector.Vector) *vector.Vector
+
+func unconverted(_ *function.Call, v *vector.Vector, _ []int32, _ *vector.Vector) *vector.Vector {
+	return v
+}
+
+func convertedBy[T any](convert func(*function.Call, T) timestamp) operand {
+	return func(c *function.Call, v *vector.Vector, sel []int32, scratch *vector.Vector) *vector.Vector {
+		if scratch.Init(types.Timestamp, v.Cap()); v.Const {
+			scratch.Const, sel = true, vector.Sequence(nil, 1)
+		}
+		from, to := vector.Of[T](v), vector.Of[timestamp](scratch)
+		for _, i := range sel {
+			to[i] = convert(c, from[i])
+		}
+		return scratch
 	}
+}
+
+// mixed runs a kernel for timestamps on converted operands.
+func mixed(left, right operand, kernel function.Impl) function.Impl {
+	type state struct {
+		scratch [2]vector.Vector
+		args    [2]*vector.Vector
+	}
+	return function.Impl{Eval: func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+		s, ok := c.State.(*state)
+		if !ok {
+			s = new(state)
+			c.State = s
+		}
+		s.args[0], s.args[1] = left(c, args[0], sel, &s.scratch[0]), right(c, args[1], sel, &s.scratch[1])
+		return kernel.Eval(c, s.args[:], sel, out)
+	}}
 }
 
 // byDay compares dates with a constant timestamp as day numbers, and passes other cases to another kernel.
@@ -103,21 +135,21 @@ func comparisons(t function.Table) {
 	t["interval_cmp"], t["timetz_cmp"] = loop.Cmp(spans), loop.Cmp(zoned)
 	t["interval_larger"], t["interval_smaller"] = loop.Pick(true, spans), loop.Pick(false, spans)
 	t["timetz_larger"], t["timetz_smaller"] = loop.Pick(true, zoned), loop.Pick(false, zoned)
-	cross := func(left, right string, order loop.Order) {
-		for op, suffix := range loop.Suffixes {
-			t[left+"_"+suffix+"_"+right] = loop.Compare(loop.Op(op), order)
+	cross := func(left, right string, a, b operand) {
+		for _, suffix := range append(loop.Suffixes[:], "cmp") {
+			t[left+"_"+suffix+"_"+right] = mixed(a, b, t["timestamp_"+suffix])
 		}
-		t[left+"_cmp_"+right] = loop.Cmp(order)
 	}
-	cross("date", "timestamp", mixed(func(_ *function.Call, d date, u timestamp) int { return cmp.Compare(asTimestamp(d), u) }))
+	midnight := convertedBy(func(_ *function.Call, d date) timestamp { return asTimestamp(d) })
+	cross("date", "timestamp", midnight, unconverted)
 	for op, suffix := range loop.Suffixes {
 		t["date_"+suffix+"_timestamp"] = byDay(loop.Op(op), t["date_"+suffix+"_timestamp"])
 	}
-	cross("timestamp", "date", mixed(func(_ *function.Call, u timestamp, d date) int { return cmp.Compare(u, asTimestamp(d)) }))
-	cross("date", "timestamptz", mixed(func(c *function.Call, d date, u timestamp) int { return cmp.Compare(dateUTC(c, d), u) }))
-	cross("timestamptz", "date", mixed(func(c *function.Call, u timestamp, d date) int { return cmp.Compare(u, dateUTC(c, d)) }))
-	cross("timestamp", "timestamptz", mixed(func(c *function.Call, l, u timestamp) int { return cmp.Compare(toUTC(c, l), u) }))
-	cross("timestamptz", "timestamp", mixed(func(c *function.Call, u, l timestamp) int { return cmp.Compare(u, toUTC(c, l)) }))
+	cross("timestamp", "date", unconverted, midnight)
+	cross("date", "timestamptz", convertedBy(dateUTC), unconverted)
+	cross("timestamptz", "date", unconverted, convertedBy(dateUTC))
+	cross("timestamp", "timestamptz", convertedBy(toUTC), unconverted)
+	cross("timestamptz", "timestamp", unconverted, convertedBy(toUTC))
 	hash := func(prefix string, f func(v int64, seed uint64) uint64) {
 		t[prefix+"_hash"] = function.Map1(func(v int64) int32 { return int32(f(v, 0)) })
 		t[prefix+"_hash_extended"] = function.Map2(func(v, seed int64) int64 { return int64(f(v, uint64(seed))) })

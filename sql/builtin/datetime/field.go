@@ -9,16 +9,17 @@ import (
 
 // extract makes the two kernels of a field: extract gives numeric, date_part float8.
 func extract[T any](t function.Table, numericKey, floatKey string, f func(c *function.Call, name string, v T) (datetime.Part, error)) {
-	kernel := func(put func(out *vector.Vector, i int, p datetime.Part)) function.Impl {
-		return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-			p, err := f(c, args[0].String(i), loop.At[T](args[1], i))
-			if err == nil {
-				put(out, i, p)
-			}
-			return err
-		})
-	}
-	t[numericKey], t[floatKey] = kernel(putNumeric), kernel(putFloat)
+	t[numericKey], t[floatKey] = fieldKernel(f, putNumeric), fieldKernel(f, putFloat)
+}
+
+func fieldKernel[T any](f func(*function.Call, string, T) (datetime.Part, error), put func(*vector.Vector, int, datetime.Part)) function.Impl {
+	return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
+		p, err := f(c, args[0].String(i), loop.At[T](args[1], i))
+		if err == nil {
+			put(out, i, p)
+		}
+		return err
+	})
 }
 
 func putNumeric(out *vector.Vector, i int, p datetime.Part) {
@@ -40,15 +41,12 @@ func putFloat(out *vector.Vector, i int, p datetime.Part) {
 }
 
 func fields(t function.Table) {
-	extract(t, "extract_date", "date_part(text,date)", func(_ *function.Call, name string, v date) (datetime.Part, error) {
+	t["extract_date"] = fieldKernel(func(_ *function.Call, name string, v date) (datetime.Part, error) {
 		return datetime.ExtractDate(name, v)
-	})
-	// date_part(text, date) is date_part of the timestamp, in PostgreSQL's own SQL.
-	var unused function.Table = function.Table{}
-	extract(unused, "", "date", func(_ *function.Call, name string, v date) (datetime.Part, error) {
-		return datetime.ExtractTimestamp(name, asTimestamp(v))
-	})
-	t["date_part(text,date)"] = unused["date"]
+	}, putNumeric)
+	t["date_part(text,date)"] = fieldKernel(func(_ *function.Call, name string, v date) (datetime.Part, error) {
+		return datetime.ExtractTimestamp(name, asTimestamp(v)) // as PostgreSQL defines it
+	}, putFloat)
 	extract(t, "extract_time", "time_part", func(_ *function.Call, name string, v clock) (datetime.Part, error) {
 		return datetime.ExtractTime(name, v)
 	})

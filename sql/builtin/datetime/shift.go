@@ -1,7 +1,6 @@
 package datetime
 
 import (
-	"datapunk/internal/optimization"
 	"datapunk/sql/function"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
@@ -12,7 +11,7 @@ import (
 func shifted(impl function.Impl, source zoneSource, sign int64) function.Impl {
 	general := impl.Eval
 	impl.Eval = func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-		if !batchable(args, 0, sel) || !c.Env.Uses(optimization.BatchKernels) {
+		if !batchable(c, args, 0, sel) {
 			return general(c, args, sel, out)
 		}
 		by := vector.Of[interval](args[1])[0]

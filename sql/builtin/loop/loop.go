@@ -193,18 +193,20 @@ func CompareFloats(x, y float64) int {
 	return -1
 }
 
+// outcomes returns whether an operator holds, by 1 plus the sign of a comparison.
+func (op Op) outcomes() [3]bool { return [3]bool{op.Holds(-1), op.Holds(0), op.Holds(1)} }
+
 // Bools compares two columns of truth values.
 func Bools(op Op) function.Impl {
-	return Compare(op, func(_ *function.Call, a *vector.Vector, i int, b *vector.Vector, j int) int {
-		x, y := vector.Of[bool](a)[i], vector.Of[bool](b)[j]
-		switch {
-		case x == y:
-			return 0
-		case y:
-			return -1
+	holds := op.outcomes()
+	return function.Impl{Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+		a, b, r := vector.Of[uint8](args[0]), vector.Of[uint8](args[1]), vector.Of[bool](out)
+		ma, mb := args[0].Mask(), args[1].Mask()
+		for _, i := range sel {
+			r[i] = holds[1+a[int(i)&ma]&1-b[int(i)&mb]&1]
 		}
-		return 1
-	})
+		return nil
+	}}
 }
 
 // Order is a three-way comparison of row i of a and row j of b; constant vectors
@@ -213,10 +215,11 @@ type Order func(c *function.Call, a *vector.Vector, i int, b *vector.Vector, j i
 
 // Compare compares two columns by an order.
 func Compare(op Op, order Order) function.Impl {
+	holds := op.outcomes()
 	return function.Impl{Eval: func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		r, ma, mb := vector.Of[bool](out), args[0].Mask(), args[1].Mask()
 		for _, i := range sel {
-			r[i] = op.Holds(order(c, args[0], int(i)&ma, args[1], int(i)&mb))
+			r[i] = holds[1+Sign(order(c, args[0], int(i)&ma, args[1], int(i)&mb))]
 		}
 		return nil
 	}}
@@ -234,15 +237,7 @@ func Cmp(order Order) function.Impl {
 }
 
 // Sign is -1, 0 or 1.
-func Sign(n int) int {
-	switch {
-	case n < 0:
-		return -1
-	case n > 0:
-		return 1
-	}
-	return 0
-}
+func Sign(n int) int { return min(max(n, -1), 1) }
 
 // Pick returns the greater or the smaller of two values (larger and smaller functions).
 func Pick(greater bool, order Order) function.Impl {

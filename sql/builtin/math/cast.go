@@ -6,21 +6,33 @@ import (
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types/numeric"
+	"datapunk/types/vector"
 )
 
 // narrow is a cast between integers, checked.
 func narrow[A, R integer](name string) function.Impl {
-	return function.Map1E(func(a A) (R, error) {
-		if r := R(a); int64(r) == int64(a) {
-			return r, nil
+	return function.Impl{CanRaise: true, Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+		values, mask, r := vector.Of[A](args[0]), args[0].Mask(), vector.Of[R](out)
+		for _, i := range sel {
+			value := values[int(i)&mask]
+			if r[i] = R(value); A(R(value)) != value {
+				return loop.Fail(i, loop.RangeError(name))
+			}
 		}
-		return 0, loop.RangeError(name)
-	})
+		return nil
+	}}
 }
 
-func widen[A, R integer]() function.Impl { return function.Map1(func(a A) R { return R(a) }) }
-
-func toFloat[A integer, R float]() function.Impl { return function.Map1(func(a A) R { return R(a) }) }
+// widen is a cast that cannot fail. The Go type of a boolean is uint8.
+func widen[A uint8 | integer | float, R integer | float]() function.Impl {
+	return function.Impl{Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+		values, mask, r := vector.Of[A](args[0]), args[0].Mask(), vector.Of[R](out)
+		for _, i := range sel {
+			r[i] = R(values[int(i)&mask])
+		}
+		return nil
+	}}
+}
 
 // round is a cast from a float to an integer, to the nearest even.
 func round[A float, R integer](name string, bits int) function.Impl {
@@ -41,12 +53,12 @@ func casts(t function.Table) {
 	t["i2toi4"] = widen[int16, int32]()
 	t["int28"] = widen[int16, int64]()
 	t["int48"] = widen[int32, int64]()
-	t["i2tof"], t["i2tod"] = toFloat[int16, float32](), toFloat[int16, float64]()
-	t["i4tof"], t["i4tod"] = toFloat[int32, float32](), toFloat[int32, float64]()
-	t["i8tof"], t["i8tod"] = toFloat[int64, float32](), toFloat[int64, float64]()
+	t["i2tof"], t["i2tod"] = widen[int16, float32](), widen[int16, float64]()
+	t["i4tof"], t["i4tod"] = widen[int32, float32](), widen[int32, float64]()
+	t["i8tof"], t["i8tod"] = widen[int64, float32](), widen[int64, float64]()
 	t["ftoi2"], t["ftoi4"], t["ftoi8"] = round[float32, int16]("smallint", 16), round[float32, int32]("integer", 32), round[float32, int64]("bigint", 64)
 	t["dtoi2"], t["dtoi4"], t["dtoi8"] = round[float64, int16]("smallint", 16), round[float64, int32]("integer", 32), round[float64, int64]("bigint", 64)
-	t["ftod"] = function.Map1(func(f float32) float64 { return float64(f) })
+	t["ftod"] = widen[float32, float64]()
 	t["dtof"] = function.Map1E(func(f float64) (float32, error) {
 		r := float32(f)
 		switch {
@@ -57,12 +69,7 @@ func casts(t function.Table) {
 		}
 		return r, nil
 	})
-	t["bool_int4"] = function.Map1(func(b bool) int32 {
-		if b {
-			return 1
-		}
-		return 0
-	})
+	t["bool_int4"] = widen[uint8, int32]()
 	t["int4_bool"] = function.Map1(func(n int32) bool { return n != 0 })
 	t["int2_numeric"] = function.Map1(func(n int16) decimal { return numeric.FromInt64(int64(n)) })
 	t["int4_numeric"] = function.Map1(func(n int32) decimal { return numeric.FromInt64(int64(n)) })

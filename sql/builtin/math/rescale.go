@@ -21,8 +21,8 @@ func scaledFirst(t function.Table) {
 		"numeric_round": toScale(nearest), "round(numeric)": toScale(nearest),
 		"numeric_trunc": toScale(inward), "trunc(numeric)": toScale(inward),
 		"numeric_ceil": toScale(upward), "numeric_floor": toScale(downward),
-		"numeric": toModifier, "numeric_uminus": signed(-1, -1), "numeric_abs": signed(-1, 1),
-		"numeric_int4": toInteger[int32], "numeric_int8": toInteger[int64], "numeric_float8": toFloat8,
+		"numeric": toModifier, "numeric_uminus": signed(-1, -1), "numeric_abs": signed(-1, 1), "numeric_uplus": signed(1, 1),
+		"numeric_int2": toInteger[int16], "numeric_int4": toInteger[int32], "numeric_int8": toInteger[int64], "numeric_float8": toFloat8,
 	} {
 		impl := t[name]
 		slow := impl.Eval
@@ -56,12 +56,17 @@ const (
 
 // cut divides by a power of ten.
 func (d direction) cut(x, by int64) int64 {
+	if by == 1 {
+		return x
+	}
 	q, rest := x/by, x%by
-	switch {
-	case d == nearest && 2*rest >= by, d == upward && rest > 0:
-		return q + 1
-	case d == nearest && 2*rest <= -by, d == downward && rest < 0:
-		return q - 1
+	switch d { // the shifts give -1 for a negative number, and avoid unpredictable branches
+	case nearest:
+		return q - (by-1-2*rest)>>63 + (by-1+2*rest)>>63
+	case upward:
+		return q - (-rest)>>63
+	case downward:
+		return q + rest>>63
 	}
 	return q
 }
@@ -95,10 +100,7 @@ func rescale(in numbers, scale int, d direction, most int64, sel []int32, out *v
 	by, times := factors[max(in.scale-scale, 0)], factors[max(scale-in.scale, 0)]
 	most /= times
 	for _, i := range sel {
-		x := in.values[i]
-		if by > 1 {
-			x = d.cut(x, by)
-		}
+		x := d.cut(in.values[i], by)
 		if x > most || x < -most {
 			return false
 		}
@@ -125,7 +127,7 @@ func signed(below, others int64) columnKernel {
 	}
 }
 
-func toInteger[T int32 | int64](in numbers, _ int32, sel []int32, out *vector.Vector) bool {
+func toInteger[T integer](in numbers, _ int32, sel []int32, out *vector.Vector) bool {
 	r, by := vector.Of[T](out), factors[in.scale]
 	for _, i := range sel {
 		x := nearest.cut(in.values[i], by)
