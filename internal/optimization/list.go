@@ -57,6 +57,7 @@ const (
 	LoopInvariants
 	WindowJoin
 	JSONBPaths
+	CommonSubexpressions
 	GroupLimit
 	TopN
 	MinMax
@@ -208,6 +209,7 @@ var names = [count]string{
 	LoopInvariants:           "loop-invariants",
 	WindowJoin:               "window-join",
 	JSONBPaths:               "jsonb-paths",
+	CommonSubexpressions:     "common-subexpressions",
 	GroupLimit:               "group-limit",
 	TopN:                     "top-n",
 	MinMax:                   "min-max",

@@ -29,12 +29,12 @@ func (x *Context) pushPaths() {
 		switch n := n.(type) {
 		case *plan.Project:
 			if p.start(n, n.Input) {
-				n.Exprs = replacePaths(p, n.Exprs)
+				n.Exprs = rewriteAll(n.Exprs, p.column)
 				n.Input = p.push(n.Input, mentioned(n))
 			}
 		case *plan.Aggregate:
 			if p.start(n, n.Input) {
-				n.Keys, n.Dependent, n.Calls = replacePaths(p, n.Keys), replacePaths(p, n.Dependent), replacePaths(p, n.Calls)
+				n.Keys, n.Dependent, n.Calls = rewriteAll(n.Keys, p.column), rewriteAll(n.Dependent, p.column), rewriteAll(n.Calls, p.column)
 				n.Input = p.push(n.Input, mentioned(n))
 			}
 		case *plan.Scan:
@@ -150,7 +150,7 @@ func (p *pathPusher) push(node plan.Node, above columnSet) plan.Node {
 	switch original := node.(type) {
 	case *plan.Filter:
 		n := *original
-		n.Conds = replacePaths(p, n.Conds)
+		n.Conds = rewriteAll(n.Conds, p.column)
 		return unary(&n, &n.Unary)
 	case *plan.Sort:
 		n := *original
@@ -164,7 +164,7 @@ func (p *pathPusher) push(node plan.Node, above columnSet) plan.Node {
 		return unary(&n, &n.Unary)
 	case *plan.Join:
 		n := *original
-		n.LeftKeys, n.RightKeys, n.On = replacePaths(p, n.LeftKeys), replacePaths(p, n.RightKeys), replacePaths(p, n.On)
+		n.LeftKeys, n.RightKeys, n.On = rewriteAll(n.LeftKeys, p.column), rewriteAll(n.RightKeys, p.column), rewriteAll(n.On, p.column)
 		for _, id := range n.Params {
 			used[id] = true
 		}
@@ -189,7 +189,7 @@ func (p *pathPusher) push(node plan.Node, above columnSet) plan.Node {
 // above, which its ancestors use. Those that only its filter needs are hidden, and all others, such as a jsonb column
 // that lookups have replaced, are dropped.
 func (p *pathPusher) scan(n plan.Scan, above columnSet) *plan.Scan {
-	n.Filter = replacePaths(p, n.Filter)
+	n.Filter = rewriteAll(n.Filter, p.column)
 	own, columns, numbers := mentioned(&n), slices.Clone(n.Out), slices.Clone(n.Numbers)
 	for _, path := range p.paths {
 		if at := plan.ColumnIndex(n.Out, path.Document.ID); at >= 0 && (above[path.ID] || own[path.ID]) {
@@ -210,14 +210,6 @@ func (p *pathPusher) scan(n plan.Scan, above columnSet) *plan.Scan {
 		}
 	}
 	return &n
-}
-
-func replacePaths[E expr.Expr](p *pathPusher, list []E) []E {
-	list = slices.Clone(list)
-	for i, e := range list {
-		list[i], _ = expr.RewriteDown(e, p.column).(E)
-	}
-	return list
 }
 
 // column returns the scan column that replaces e if e is a jsonb lookup that can be pushed down, and otherwise nil. It

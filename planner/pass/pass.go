@@ -28,13 +28,14 @@ func optional(id optimization.ID, run func(*Context)) Pass {
 	return Pass{Name: id.String(), ID: id, run: run}
 }
 
-// List has the passes in order. The first five add or replace nodes; the others annotate them.
+// List has the passes in order. The first six add or replace nodes; the others annotate them.
 var List = []Pass{
 	optional(optimization.CommonSubplans, (*Context).commonSubplans),
 	optional(optimization.SubplanMemoization, (*Context).memoizeSubplans),
 	optional(optimization.LoopInvariants, (*Context).loopInvariants),
 	optional(optimization.WindowJoin, (*Context).windowJoins),
 	optional(optimization.JSONBPaths, (*Context).pushPaths),
+	optional(optimization.CommonSubexpressions, (*Context).commonSubexpressions),
 	optional(optimization.GroupLimit, (*Context).groupLimits),
 	optional(optimization.TopN, (*Context).topN),
 	optional(optimization.MinMax, (*Context).minMax),

@@ -216,6 +216,44 @@ func TestBatchKernelsAgainstGeneralOnes(t *testing.T) {
 	}
 }
 
+func TestCommonSubexpressions(t *testing.T) {
+	testsize.Slow(t)
+	c := nodetest.Connect(t, servertest.Start(t))
+	c.Run("CREATE TABLE a AS " + strings.ReplaceAll(joinedRows, "ROWS", "30000") + "; ANALYZE a; SET parallel_setup_cost = 0")
+	for _, query := range []string{
+		"SELECT id, lower(s), length(lower(s)), CASE WHEN i > 3 THEN lower(s) END, upper(lower(s)) || upper(lower(s)) FROM a",
+		"SELECT lower(s), min(lower(s) || v), count(DISTINCT lower(s)), max(lower(s)) FILTER (WHERE lower(s) > v) FROM a GROUP BY ROLLUP (1)",
+		"SELECT k, string_agg(DISTINCT lower(v), ',' ORDER BY lower(v)), percentile_disc(0.5) WITHIN GROUP (ORDER BY lower(v)), min(lower(v)) FROM a GROUP BY k",
+		"SELECT min(to_char(x.t, 'YYYY') || y.v), max(to_char(x.t, 'YYYY') || y.v) FROM a x LEFT JOIN a y ON y.id = x.id * 2",
+		// These would fail for other rows.
+		"SELECT min(chr(i)) FILTER (WHERE i > 0), max(chr(i)) FILTER (WHERE i > 0) FROM a",
+		"SELECT CASE WHEN i > 0 THEN chr(i) END, CASE WHEN i > 1 THEN chr(i) END, i = 0 OR chr(i) > 'a' FROM a",
+	} {
+		wantSameWithout(t, c, "common-subexpressions", query)
+	}
+	c.Want("SELECT count(*) FROM (SELECT md5(id || random()::text) x, md5(id || random()::text) y FROM a OFFSET 0) r WHERE x = y", "0")
+}
+
+// Sorting is the reference for the shortcuts of min and max.
+func TestExtremesOfBatches(t *testing.T) {
+	testsize.Slow(t)
+	c := nodetest.Connect(t, servertest.Start(t))
+	c.Run("CREATE TABLE a WITH (datapunk.columnar = on) AS SELECT *, ((i - 20) * j * 1.37)::numeric(12, 2) p FROM (" + strings.ReplaceAll(joinedRows, "ROWS", "30000") + ") r")
+	c.Run("VACUUM ANALYZE a")
+	for _, e := range []string{"i + 0", "j * id", "p + 0", "p * id", "m", "d + 0"} {
+		for _, group := range []string{"0 * k", "k", "id % 500"} {
+			first := func(order string) string {
+				return "(array_agg(" + e + " ORDER BY " + e + " " + order + " NULLS LAST))[1]"
+			}
+			grouped := " FROM a GROUP BY " + group
+			if group == "0 * k" {
+				grouped = " FROM a"
+			}
+			c.Want("SELECT count(*) FROM (SELECT min("+e+"), max("+e+")"+grouped+" EXCEPT SELECT "+first("ASC")+", "+first("DESC")+grouped+") d", "0")
+		}
+	}
+}
+
 func TestParallelDistinctNumerics(t *testing.T) {
 	testsize.Slow(t)
 	c := nodetest.Connect(t, servertest.Start(t))
