@@ -25,13 +25,13 @@ func extremes(t function.Table) {
 	t["any_value(anyelement)"] = agg(func(c *function.Call) function.Aggregator {
 		// If all values compare equal, the first one stays.
 		equal := func(*vector.Vector, int, *vector.Vector, int) int { return 0 }
-		return &extreme{total: true, compare: equal, best: vector.New(c.Args[0], 1), limit: firstLimit}
+		return &extreme{compare: equal, best: vector.New(c.Args[0], 1), limit: firstLimit}
 	})
 }
 
 // newRecordExtreme is min or max of records, whose comparison fails for fields that have no order or differ in type.
 func newRecordExtreme(c *function.Call, want int) function.Aggregator {
-	a := &extreme{want: want, best: vector.New(c.Args[0], 1), limit: firstLimit}
+	a := &extreme{want: want, keepsLast: true, best: vector.New(c.Args[0], 1), limit: firstLimit}
 	a.compare = func(x *vector.Vector, i int, y *vector.Vector, j int) (result int) {
 		if a.err == nil {
 			result, a.err = order.Records(c, y.Bytes(j), x.Bytes(i))
@@ -94,7 +94,7 @@ func newExtreme(c *function.Call, want int) function.Aggregator {
 		return &extremeOf[float64]{want: want, zeros: true, compare: compareZeros}
 	}
 	return &extreme{same: t.Phys == types.Bool || t == types.Bytea || t == types.Text && !collate.Loose(uint32(c.Collation)),
-		total: true, want: want, compare: kernel.Comparer(c.Args[0], c.Env.OrderCollation(t, c.Collation)),
+		total: true, want: want, keepsLast: t != types.BPChar, compare: kernel.Comparer(c.Args[0], c.Env.OrderCollation(t, c.Collation)),
 		undecided: c.Collation == types.NoCollation, best: vector.New(c.Args[0], 1), limit: firstLimit}
 }
 
@@ -188,6 +188,7 @@ const firstLimit = 1 << 20
 type extreme struct {
 	same         bool // equal values look alike
 	total        bool // compare cannot fail
+	keepsLast    bool // of equal values, as PostgreSQL does for all types but character
 	undecided    bool // there is no collation, so that a second value is an error
 	want         int
 	compare      kernel.Compare
@@ -201,7 +202,13 @@ type extreme struct {
 // Orderless reports whether it does not matter which of equal values is kept.
 func (a *extreme) Orderless() bool { return a.same }
 
-// Associative implements function.Associative: Add and Merge both keep the first of equal values.
+// beats reports whether row i of v replaces the value of a group.
+func (a *extreme) beats(v *vector.Vector, i, group int) bool {
+	order := a.compare(v, i, a.best, group) * a.want
+	return order > 0 || order == 0 && a.keepsLast && !a.same
+}
+
+// Associative implements function.Associative: Add and Merge choose alike among equal values.
 func (a *extreme) Associative() bool { return a.total }
 
 func (a *extreme) Grow(n int) {
@@ -225,7 +232,7 @@ func (a *extreme) Add(groups []int32, args []*vector.Vector, sel []int32) error 
 		if a.undecided && !a.best.Nulls.Get(g) {
 			return function.IndeterminateCollationError(function.Comparison)
 		}
-		if a.best.Nulls.Get(g) || a.compare(v, int(i), a.best, g)*a.want > 0 {
+		if a.best.Nulls.Get(g) || a.beats(v, int(i), g) {
 			a.best.Set(g, v, int(i))
 		}
 	}
@@ -265,7 +272,7 @@ func (a *extreme) Merge(other function.Aggregator, from, to int) error {
 	if a.undecided && !o.best.Null(from) && !a.best.Null(to) {
 		return function.IndeterminateCollationError(function.Comparison)
 	}
-	if !o.best.Null(from) && (a.best.Null(to) || a.compare(o.best, from, a.best, to)*a.want > 0) {
+	if !o.best.Null(from) && (a.best.Null(to) || a.beats(o.best, from, to)) {
 		a.best.Set(to, o.best, from)
 	}
 	return a.err
