@@ -6,10 +6,6 @@ import (
 	"datapunk/executor/op"
 	"datapunk/internal/sliceutil"
 	"datapunk/kv"
-	"datapunk/sql/expr"
-	"datapunk/types"
-	"datapunk/types/collate"
-	"datapunk/types/kernel"
 	"datapunk/types/vector"
 )
 
@@ -38,7 +34,7 @@ func (a *Aggregate) aggregateParallel() (done bool, err error) {
 	if !ok || !a.node.ParallelPartial || !a.env.RunsToCompletion || !a.orderless() || !a.worthParallel() {
 		return false, nil
 	}
-	parts, err := in.Split(op.SplitRequest{Cost: a.node.Est.Total})
+	parts, err := in.Split(op.SplitRequest{Cost: a.node.Est.SharedWork()})
 	if parts == nil || err != nil {
 		return false, err
 	}
@@ -90,13 +86,6 @@ func (s *partialAggregate) spilled() bool {
 	return slices.ContainsFunc(s.sets, func(set *groupingSet) bool { return !set.overflow.Empty() })
 }
 
-// hasEqualVariants reports whether equal values of a key can have different representations.
-func hasEqualVariants(key expr.Expr) bool {
-	t := key.Type().Root()
-	canonical := key.Mod() >= 0 && (t == types.NumericType || t == types.BPChar) && !collate.Loose(uint32(key.Collation()))
-	return !canonical && !kernel.Bytewise(key.Type(), key.Collation())
-}
-
 const (
 	// largeGroups is the minimum average number of rows per group for which merging partial aggregates into one table
 	// pays off.
@@ -119,7 +108,7 @@ func (a *Aggregate) worthParallel() bool {
 func (a *Aggregate) orderless() bool {
 	for i, g := range a.sets[0].aggs {
 		held := a.sets[0].buffers[i]
-		if _, joins := held.(mergeableBuffer); !joins && (held != nil || !orderless(g)) {
+		if _, joins := held.(mergeableBuffer); !joins && (held != nil || !orderless(g) && !isCanonicalExtreme(a.node.Calls[i])) {
 			return false
 		}
 	}

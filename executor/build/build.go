@@ -119,11 +119,7 @@ func (b *Builder) Build(n plan.Node) (op.Operator, error) {
 	}
 	if in, ok := o.(op.Splittable); ok && err == nil && n.Divisible() && !b.inByKey(n) {
 		est := n.Estimate()
-		cost := est.Work() - est.Rows*b.plan.Handed
-		if p, ok := n.(*plan.Project); ok {
-			cost += p.CallCost
-		}
-		g := flow.NewGather(b.Env, in, cost)
+		g := flow.NewGather(b.Env, in, est.SharedWork()-est.Rows*b.plan.Handed)
 		j, _ := n.(*plan.Join)
 		o, g.HasTrailingRows = g, j != nil && (j.Kind == logical.Right || j.Kind == logical.Full)
 	}

@@ -50,7 +50,7 @@ func (h *Hash) collect() (*collection, error) {
 	if rows := int(min(est.Rows, 1<<40)); h.memory.Full(rows, h.build.table.Grown(rows)+int64(float64(rows)*float64(plan.Width(h.node.Right.Output())))) {
 		return nil, nil
 	}
-	parts, err := in.Split(op.SplitRequest{Cost: est.Work()})
+	parts, err := in.Split(op.SplitRequest{Cost: est.SharedWork()})
 	if parts == nil || err != nil {
 		return nil, err
 	}

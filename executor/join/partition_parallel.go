@@ -41,7 +41,7 @@ func (h *Hash) partitionSide(s *side, p *partitioning) (*spill.Partitions, error
 	var parts *op.Morsels
 	in, ok := s.in.(op.Splittable)
 	if est := p.node.Estimate(); ok && p.parallel && h.env.RunsToCompletion {
-		if parts, err = in.Split(op.SplitRequest{Cost: est.Work() + partitionCost*est.Rows}); err != nil {
+		if parts, err = in.Split(op.SplitRequest{Cost: est.SharedWork() + partitionCost*est.Rows}); err != nil {
 			return nil, err
 		}
 	}

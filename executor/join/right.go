@@ -150,7 +150,7 @@ func (h *Hash) markParallel() (done bool, err error) {
 	if !ok || !h.node.ParallelProbe || !h.env.RunsToCompletion || h.spilled || h.ended || h.left.chunks.Pending() {
 		return false, nil
 	}
-	parts, err := left.Split(op.SplitRequest{Cost: h.node.Est.Total})
+	parts, err := left.Split(op.SplitRequest{Cost: h.node.Est.SharedWork()})
 	if parts == nil || err != nil {
 		return false, err
 	}

@@ -15,7 +15,7 @@ import (
 // do not change, so workers may probe it in parallel.
 func (s *SetOp) match() error {
 	if in, ok := s.right.(op.Splittable); ok && s.node.ParallelProbe && s.env.RunsToCompletion {
-		parts, err := in.Split(op.SplitRequest{Cost: s.node.Est.Total})
+		parts, err := in.Split(op.SplitRequest{Cost: s.node.Est.SharedWork()})
 		if err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ import (
 // In a parallel plan each worker filters its own morsels.
 func (s *Sort) readGroupLimit() error {
 	if in, ok := s.in.(op.Splittable); ok && s.node.ParallelFilter && s.env.RunsToCompletion {
-		parts, err := in.Split(op.SplitRequest{Cost: s.node.Est.Total})
+		parts, err := in.Split(op.SplitRequest{Cost: s.node.Est.SharedWork()})
 		if err != nil {
 			return err
 		}

@@ -80,7 +80,7 @@ func repeatedCalls(list []expr.Expr) (repeated []expr.Expr) {
 			seen = append(seen, e)
 			return true
 		}
-		if indexOf(repeated, e) < 0 && isExpensive(e) && !expr.Contains(e, expr.Is[*expr.CaseValue]) &&
+		if indexOf(repeated, e) < 0 && expensiveCalls(e) > 0 && expr.Contains(e, expr.Is[*expr.Column]) && !expr.Contains(e, expr.Is[*expr.CaseValue]) &&
 			!expr.Calls(e, func(f *function.Func) bool { return f.Volatility == function.Volatile }) {
 			repeated = append(repeated, e)
 		}
@@ -90,10 +90,6 @@ func repeatedCalls(list []expr.Expr) (repeated []expr.Expr) {
 		expr.Walk(e, visit)
 	}
 	return repeated
-}
-
-func isExpensive(e expr.Expr) bool {
-	return expr.Contains(e, expr.Is[*expr.Column]) && expensiveCalls([]expr.Expr{e}) > 0
 }
 
 func indexOf(list []expr.Expr, e expr.Expr) int {

@@ -12,7 +12,6 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
-	"datapunk/types"
 )
 
 // parsesInSession reports whether a file scan has to parse text into a type whose input function needs session state,
@@ -59,6 +58,7 @@ func (x *Context) parallelize() {
 	}
 	x.Plan.Still = !r.userFunctions
 	for _, n := range r.once {
+		x.addCallCosts(n)
 		x.markParallel(n, false)
 	}
 }
@@ -132,8 +132,7 @@ func (x *Context) markParallel(n plan.Node, serial bool) bool {
 		return parallel
 	case *plan.Project:
 		parallel := x.markParallel(n.Input, serial) && !n.Sets && ParallelSafe(n.Exprs)
-		n.CallCost = n.Est.Rows * expensiveCallCost * float64(expensiveCalls(n.Exprs))
-		n.Parallel = parallel && n.CallCost > 0
+		n.Parallel = parallel && slices.ContainsFunc(n.Exprs, func(e expr.Expr) bool { return expensiveCalls(e) > 0 })
 		return parallel
 	case *plan.Distinct:
 		if n.Drained {
@@ -189,24 +188,6 @@ func cheapToOpen(n plan.Node) bool {
 		return !slices.ContainsFunc(n.Inputs(), func(in plan.Node) bool { return !cheapToOpen(in) })
 	}
 	return false
-}
-
-// expensiveCallCost is the approximate cost of a call that handles variable-length values or needs the time zone.
-const expensiveCallCost = 0.1 // µs
-
-// expensiveCalls counts the calls that handle variable-length values or need the time zone.
-func expensiveCalls(list []expr.Expr) (n int) {
-	long := func(e expr.Expr) bool { return e.Type().Phys == types.Bytes }
-	for _, e := range list {
-		expr.Walk(e, func(e expr.Expr) bool {
-			if c, ok := e.(*expr.Call); ok && (long(c) || slices.ContainsFunc(c.Args, long) ||
-				c.Func.Volatility == function.Stable && len(c.Args) > 0) {
-				n++
-			}
-			return true
-		})
-	}
-	return n
 }
 
 // withoutInitPlans prepares a scan's filters for the ParallelSafe test, which rejects all subqueries. It replaces by

@@ -65,6 +65,9 @@ type Estimate struct {
 	Startup float64
 	Total   float64
 	Width   int
+	// CallCost is the extra cost of expensive calls at and below the node, such as those on text. Total does not include it. It
+	// only decides whether parallel workers pay off.
+	CallCost float64
 }
 
 // Base holds the fields that all nodes have.
@@ -502,9 +505,6 @@ type (
 		// PartialDistinct reports that a node above removes duplicate rows, so that each parallel worker may already
 		// drop the duplicates among its own rows.
 		PartialDistinct bool
-		// CallCost is the extra cost of expensive function calls in Exprs, such as those on text, which Est does not
-		// include. The executor adds it when it decides whether parallel workers pay off.
-		CallCost float64
 		// Sets reports that some of Exprs call set-returning functions (ProjectSet).
 		Sets bool
 	}
@@ -880,6 +880,9 @@ func Walk(n Node, fn func(Node)) {
 // Work returns the estimated run time: the total cost, minus the penalties (cost.Disabled) that were added for using a
 // plan type that a setting or hint disables.
 func (e *Estimate) Work() float64 { return math.Mod(e.Total, cost.Disabled) }
+
+// SharedWork is the cost that parallel workers would share.
+func (e *Estimate) SharedWork() float64 { return e.Work() + e.CallCost }
 
 // Columns returns the input columns that the join can output: those of both sides, or of only one for a semi-join or an
 // anti-join.

@@ -26,6 +26,7 @@ func scaledFirst(t function.Table) {
 	} {
 		impl := t[name]
 		slow := impl.Eval
+		impl.RowWise = false
 		impl.Eval = func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 			if values, scale, ok := args[0].Scaled(); ok && scale < len(factors) && (len(args) == 1 || args[1].Const) {
 				var second int32

@@ -24,6 +24,7 @@ type scaledKernel func(a, b numbers, sel []int32, out *vector.Vector) bool
 // tryScaled tries a kernel for scaled numbers first, where a column is held so.
 func tryScaled(fast scaledKernel, general function.Impl) function.Impl {
 	slow := general.Eval
+	general.RowWise = false
 	general.Eval = func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		if len(sel) > 1 && (!args[0].Const || !args[1].Const) {
 			a, first := operand(args[0])
