@@ -14,8 +14,12 @@ type Estimate struct {
 	bound float64 // absolute; 0 if there is none
 }
 
-// estimateError bounds the relative error of one logarithm or exponential, and arithmeticError that of a double-double operation.
-const estimateError, arithmeticError = 0x1p-66, 0x1p-100
+// Bounds on relative errors.
+const (
+	estimateError   = 0x1p-66  // of a short series
+	tableError      = 0x1p-78  // of a logarithm's other terms
+	arithmeticError = 0x1p-100 // of a double-double operation
+)
 
 // Quotient returns a/b.
 func Quotient(a, b float64) Estimate {
@@ -88,7 +92,7 @@ func (a Estimate) Log() Estimate {
 	series := quickSum(x, -square.high/2)
 	series = quickSum(series.high, series.low+(tail+(r.low*(1-x)-square.low/2)+a.low/a.high))
 	sum := ln2.scale(float64(exponent)).add(t.logs[i]).add(series)
-	return derived(sum, math.Abs(sum.high)*estimateError+2*a.bound/a.high, a, a)
+	return derived(sum, math.Abs(x)*estimateError+math.Abs(sum.high)*tableError+2*a.bound/a.high, a, a)
 }
 
 // Exp returns e to the power a.

@@ -547,6 +547,9 @@ func (s *cast) one(v *vector.Vector, i int) error {
 		if s.from == types.Text && s.env.uses(optimization.FastNumberInput) && s.parseNumber(v.Bytes(i), i) {
 			return nil
 		}
+		if s.from == types.Text && s.t.Category == 'D' && v.Len(i) < budget.Large { // the result keeps nothing of the text
+			return s.parse(v.String(i), i)
+		}
 		if s.printsDirectly {
 			s.buffer = format.AppendText(s.buffer[:0], s.env.Format, v, i)
 			s.out.SetBytes(i, s.buffer)

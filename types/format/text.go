@@ -190,13 +190,11 @@ func ParseUUID(text string) (u [16]byte, err error) {
 
 // AppendUUID appends the 16 bytes b with hyphens.
 func AppendUUID(dst, b []byte) []byte {
-	for k, c := range b {
-		if k == 4 || k == 6 || k == 8 || k == 10 {
-			dst = append(dst, '-')
-		}
-		dst = append(dst, hexDigits[c>>4], hexDigits[c&15])
+	text := [36]byte{8: '-', 13: '-', 18: '-', 23: '-'}
+	for k, at := range [16]uint8{0, 2, 4, 6, 9, 11, 14, 16, 19, 21, 24, 26, 28, 30, 32, 34} {
+		text[at], text[at+1] = hexDigits[b[k]>>4], hexDigits[b[k]&15]
 	}
-	return dst
+	return append(dst, text[:]...)
 }
 
 const hexDigits = "0123456789abcdef"

@@ -242,7 +242,7 @@ func (t *template) roman(v int64) string {
 
 // render prints a decimal text whose fraction has t.post digits.
 func (t *template) render(s string) (string, error) {
-	r := renderer{t: *t, sign: '+', last: -1}
+	r := renderer{t: *t, sign: '+', last: -1, out: make([]byte, 0, 2*len(t.pieces))}
 	if s[0] == '-' {
 		r.sign = '-'
 		s = s[1:]
