@@ -77,6 +77,12 @@ func Comoment(n float64, x, y, high, low *Sum) float64 {
 		return math.NaN()
 	}
 	// n(high+low) - xy is rounded once, and then divided by n.
+	if n == 1 {
+		return 0
+	}
+	if total, ok := estimateComoment(n, x, y, high, low); ok {
+		return total / n
+	}
 	terms, ok1 := appendProduct(make([]float64, 0, 32), 1, &Sum{hi: n}, high)
 	terms, ok2 := appendProduct(terms, 1, &Sum{hi: n}, low)
 	if terms, ok3 := appendProduct(terms, -1, x, y); ok1 && ok2 && ok3 {
@@ -89,6 +95,24 @@ func Comoment(n float64, x, y, high, low *Sum) float64 {
 	}
 	quotient, _ := total.Quo(total, big.NewFloat(n)).Float64()
 	return quotient
+}
+
+// estimateComoment computes n(high+low) - xy with about 100 bits. ok reports whether that suffices to round it correctly.
+func estimateComoment(n float64, x, y, high, low *Sum) (total float64, ok bool) {
+	if x.rest != nil || y.rest != nil || high.rest != nil || low.rest != nil {
+		return 0, false
+	}
+	p, pErr, ok1 := twoProduct(n, high.hi)
+	q, qErr, ok2 := twoProduct(x.hi, y.hi)
+	lead, leadErr := twoSum(p, -q)
+	rest, size := 0.0, 0.0
+	for _, term := range [...]float64{leadErr, pErr, -qErr, n * high.lo, n * low.hi, n * low.lo, -x.hi * y.lo, -x.lo * y.hi, -x.lo * y.lo} {
+		rest, size = rest+term, size+math.Abs(term)
+	}
+	// Each term passes through at most nine roundings, each of 2^-53 of its result, and a product may underflow.
+	bound := size*0x1p-48 + tiny
+	total = lead + (rest - bound)
+	return total, ok1 && ok2 && size < huge && total == lead+(rest+bound)
 }
 
 // appendProduct appends terms whose sum is sign*a*b, and reports whether they are exact.

@@ -48,3 +48,37 @@ func TestAgainstBig(t *testing.T) {
 		}
 	}
 }
+
+// TestEstimateComoment compares the estimates that claim to be correctly rounded with arbitrary precision, for values
+// whose deviations are ever smaller than their means.
+func TestEstimateComoment(t *testing.T) {
+	r := rand.New(rand.NewPCG(5, 6))
+	const rounds = 5000
+	accepted := 0
+	for round := range rounds {
+		n, exponent := 2+r.IntN(6), []int{0, 0, 30, 440, -440}[r.IntN(5)]
+		var sums [2]Sum
+		var pairs [2][]float64
+		for k := range sums {
+			mean := math.Ldexp(r.NormFloat64(), r.IntN(56))
+			for range n {
+				x := math.Ldexp(mean+r.NormFloat64(), exponent)
+				sums[k].Add(x)
+				pairs[k] = append(pairs[k], x)
+			}
+		}
+		high, low := make([]Sum, 1), make([]Sum, 1)
+		AddProducts(high, low, make([]int32, n), pairs[0], pairs[1])
+		if got, ok := estimateComoment(float64(n), &sums[0], &sums[1], &high[0], &low[0]); ok {
+			total := newBig().Add(high[0].big(), low[0].big())
+			total.Mul(total, big.NewFloat(float64(n))).Sub(total, newBig().Mul(sums[0].big(), sums[1].big()))
+			if want, _ := total.Float64(); got != want {
+				t.Fatalf("round %d: %v, want %v", round, got, want)
+			}
+			accepted++
+		}
+	}
+	if accepted < rounds/5 {
+		t.Errorf("only %d estimates were accepted", accepted)
+	}
+}
