@@ -204,8 +204,10 @@ func Row(b *vector.Batch, i int) string {
 			fmt.Fprintf(&s, "|%s", vector.Of[numeric.Decimal](c)[j].String())
 		case types.Bytes:
 			fmt.Fprintf(&s, "|%q", c.String(i))
+		case types.Float64:
+			fmt.Fprintf(&s, "|%v", vector.Of[float64](c)[j])
 		default:
-			fmt.Fprintf(&s, "|?%d", c.Phys())
+			fmt.Fprintf(&s, "|%x", vector.AppendDatum(nil, c, i))
 		}
 	}
 	return s.String()

@@ -26,6 +26,9 @@ type aggregate struct {
 	sel, groups       []int32
 	added             int // rows added since the last check for an interrupt
 	reproducible      bool
+	// exact is set if partial states are cheap to merge, and give the same result in any order. inexact is set for an
+	// aggregate of floats, whose states are cheap to copy by merging them into empty ones.
+	exact, inexact bool
 	movingFloats
 }
 
@@ -58,16 +61,22 @@ func (a *aggregate) fresh(groups int) (function.Aggregator, error) {
 	return state, err
 }
 
-// smallAndExact reports whether the aggregate's partial states are cheap to merge, and give exactly the same result in
-// any merge order.
-func (a *aggregate) smallAndExact() bool {
-	if n := a.call.node; !n.Func.IsBuiltin() || n.T.Phys == types.Bytes {
-		return false
+// narrow reports whether the aggregate is built in, and its results are not strings.
+func (a *aggregate) narrow() bool {
+	return a.call.node.Func.IsBuiltin() && a.call.node.T.Phys != types.Bytes
+}
+
+// classify sets a.exact and a.inexact.
+func (a *aggregate) classify() {
+	if !a.narrow() {
+		return
 	}
-	state, err := a.fresh(0)
-	_, small := state.(function.ConcurrentResults)
-	o, ok := state.(function.Orderless)
-	return err == nil && small && ok && o.Orderless()
+	if state, err := a.fresh(0); err == nil {
+		_, small := state.(function.ConcurrentResults)
+		o, ok := state.(function.Orderless)
+		a.exact = small && ok && o.Orderless()
+		_, a.inexact = state.(function.Inexact)
+	}
 }
 
 // Row returns the aggregate over a row's frame.
@@ -145,14 +154,16 @@ func (a *aggregate) add(state function.Aggregator, group int32, rows *spill.Curs
 			return err
 		}
 		n := min(to, rows.End, from+vector.Size) - from
-		a.sel, a.groups = a.sel[:0], a.groups[:0]
+		a.sel, a.groups = resized(a.sel, n), resized(a.groups, n)
+		sel, groups, filtered, kept := a.sel, a.groups, a.call.node.Filter != nil, 0
 		for k := i; k < i+n; k++ {
-			if a.wanted(rows, k) {
-				a.sel, a.groups = append(a.sel, int32(k)), append(a.groups, group)
+			if !filtered || a.wanted(rows, k) {
+				sel[kept], groups[kept] = int32(k), group
+				kept++
 			}
 		}
-		if len(a.sel) > 0 {
-			if err := state.Add(a.groups, a.call.args(rows), a.sel); err != nil {
+		if kept > 0 {
+			if err := state.Add(groups[:kept], a.call.args(rows.Block.Cols), sel[:kept]); err != nil {
 				return err
 			}
 		}
@@ -175,7 +186,7 @@ func (a *aggregate) remove(state function.Retractor, to int) error {
 			return err
 		}
 		if a.wanted(a.leaving, i) {
-			if err := state.Remove(0, a.call.args(a.leaving), int32(i)); err != nil {
+			if err := state.Remove(0, a.call.args(a.leaving.Block.Cols), int32(i)); err != nil {
 				return err
 			}
 		}
@@ -188,6 +199,6 @@ func (a *aggregate) wanted(at *spill.Cursor, i int) bool {
 	if a.call.node.Filter == nil {
 		return true
 	}
-	v := at.Block.Cols[a.call.first+len(a.call.node.Args)]
+	v := at.Block.Cols[a.call.filter]
 	return !v.Null(i) && vector.Of[bool](v)[v.Index(i)]
 }

@@ -54,6 +54,6 @@ func (a *aggregate) floatRow(f *function.Frame, out *vector.Vector, at int) (don
 		f.Start < rows.First || f.End > rows.End || f.End-f.Start > vector.Size {
 		return false, nil
 	}
-	v, offset := a.call.args(rows)[0], at-f.Row
-	return !v.Const && a.framer.Frame(v, f.Start+offset, f.End+offset, out, at), nil
+	v := rows.Block.Cols[a.call.columns[0]]
+	return !v.Const && a.framer.Frame(v, f.Start-rows.First, f.End-rows.First, out, at), nil
 }

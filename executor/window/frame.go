@@ -5,9 +5,7 @@ import (
 	"slices"
 
 	"datapunk/internal/pgerr"
-	"datapunk/internal/sliceutil"
 	"datapunk/sql/eval"
-	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types/vector"
@@ -17,9 +15,8 @@ import (
 type frames struct {
 	function.Frame
 	w          *Window
-	keys       keys       // compares the ORDER BY keys
 	peers      *peerGroup // the current row's peer group
-	noPeers    bool       // no call needs peer groups or Frame.Parts, so they are not tracked
+	noParts    bool       // no call needs Frame.Parts
 	start, end int64      // offsets of ROWS and GROUPS
 	// These track a frame's start and end if it is given as offset PRECEDING or FOLLOWING: the first pair in GROUPS
 	// mode, and the second in RANGE mode. They are nil in other modes.
@@ -32,13 +29,10 @@ type frames struct {
 func newFrames(w *Window) (*frames, error) {
 	f := &frames{w: w}
 	frame := &w.node.Frame
-	order := sliceutil.Map(w.node.Order, func(o expr.Order) expr.Expr { return o.Expr })
-	f.keys = newKeys(w.layout.partition, order)
-	f.peers = newPeerGroup(w, &f.keys)
-	f.noPeers = frame.Mode == logical.RowsMode && frame.Exclude == logical.ExcludeNone &&
-		!slices.ContainsFunc(w.calls, func(c *call) bool { return c.node.Func.Impl.Window != nil })
+	f.peers = newPeerGroup(w)
+	f.noParts = frame.Exclude == logical.ExcludeNone && !slices.ContainsFunc(w.calls, func(c *call) bool { return c.node.Func.Impl.Window != nil })
 	if frame.Mode == logical.Groups {
-		f.startGroup, f.endGroup = newPeerGroup(w, &f.keys), newPeerGroup(w, &f.keys)
+		f.startGroup, f.endGroup = newPeerGroup(w), newPeerGroup(w)
 	}
 	var value *vector.Vector
 	var err error
@@ -103,7 +97,7 @@ func (f *frames) skipTo(row int) error {
 			e.far = true
 		}
 	}
-	if f.noPeers {
+	if !f.w.readsPeers {
 		return nil
 	}
 	return f.peers.skipBefore(row)
@@ -117,7 +111,7 @@ func (f *frames) last() (int, error) {
 		return 0, err
 	}
 	// The rows are in memory, all in one block.
-	for cols := f.peers.look.Block.Cols; at > 0 && f.keys.same(cols, at-1, cols, at); at-- {
+	for cols := f.peers.look.Block.Cols; at > 0 && f.w.order.same(cols, at-1, cols, at); at-- {
 		row--
 	}
 	return row, nil
@@ -127,7 +121,7 @@ func (f *frames) last() (int, error) {
 func (f *frames) of(row int) (*function.Frame, error) {
 	f.Row = row
 	frame, n := &f.w.node.Frame, f.w.rows.Len()
-	fresh := row >= f.peers.end && !f.noPeers
+	fresh := row >= f.peers.end && f.w.readsPeers
 	if fresh {
 		if _, err := f.peers.next(); err != nil {
 			return nil, err
@@ -135,7 +129,9 @@ func (f *frames) of(row int) (*function.Frame, error) {
 		f.Group, f.Peer, f.PeerEnd = f.peers.number, f.peers.first, f.peers.end
 	}
 	if frame.Mode == logical.RowsMode {
-		f.Start, f.End = f.rowBound(frame.Start, f.start, 0), f.rowBound(frame.End, f.end, 1)
+		f.Start, f.End = bound(frame.Start, int(f.start), row, span{0, n}), bound(frame.End, int(f.end), row+1, span{0, n})
+	} else if !f.w.readsPeers {
+		f.Start, f.End = 0, n // at most first_value reads the frame, and only its start
 	} else if fresh {
 		// In RANGE and GROUPS mode all peers (rows with equal ORDER BY keys) have the same frame, so it is computed
 		// only for the first.
@@ -149,26 +145,10 @@ func (f *frames) of(row int) (*function.Frame, error) {
 	}
 	f.Start = max(0, min(f.Start, n))
 	f.End = max(f.Start, min(f.End, n))
-	if !f.noPeers {
+	if !f.noParts {
 		f.exclude()
 	}
 	return &f.Frame, nil
-}
-
-// rowBound returns the start or the exclusive end of a ROWS frame. The parameter after is 0 for the start and 1 for the
-// end.
-func (f *frames) rowBound(b logical.Bound, offset int64, after int) int {
-	switch b {
-	case logical.UnboundedPreceding:
-		return 0
-	case logical.Preceding:
-		return f.Row - int(offset) + after
-	case logical.CurrentRow:
-		return f.Row + after
-	case logical.Following:
-		return f.Row + int(offset) + after
-	}
-	return f.w.rows.Len()
 }
 
 // groupBound returns the start or the exclusive end of a RANGE or GROUPS frame, which is a boundary between peer

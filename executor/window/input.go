@@ -7,6 +7,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -14,34 +15,37 @@ import (
 type input struct {
 	env    *op.Env
 	in     op.Operator
-	exprs  []*eval.Eval // partition keys, order keys and call arguments
+	exprs  []*eval.Eval // the keys and arguments that are not plain columns
 	chunks op.Chunks
 	keys   keys // compares the PARTITION BY keys
 	cols   []*vector.Vector
 	left   []int32          // rows of cols not yet assigned to a partition
 	last   []*vector.Vector // partition keys of the previous batch's last row
 	ended  bool
-	// If compact is set, the selected rows of an oversized input batch are copied to the batch own. An in-memory sort
-	// returns such batches: all its rows, with a selection of a few.
+	// If compact is set, the rows of an input batch are copied to the batch own unless they are consecutive and the batch
+	// has the usual size. An in-memory sort returns all its rows, with a selection of a few.
 	compact bool
 	own     *vector.Batch
-	n       int // length of the vectors in cols
-	ask     int // rows to request next; starts small, since few may be wanted
+	copied  []int // columns of varying width whose values become results
+	widest  int   // the greatest width in those so far
+	ask     int   // rows to request next; starts small, since few may be wanted
 }
 
-func newInput(env *op.Env, node *plan.Window, in op.Operator, computed []expr.Expr) (*input, error) {
-	below := node.Input.Output()
-	exprs, err := op.Compile(computed, plan.Layout(below), env)
+func newInput(env *op.Env, node *plan.Window, in op.Operator, computed []expr.Expr, partition keys, copied []int) (*input, error) {
+	exprs, err := op.Compile(computed, plan.Layout(node.Input.Output()), env)
 	if err != nil {
 		return nil, err
 	}
-	return &input{env: env, in: in, exprs: exprs, keys: newKeys(len(below), node.Partition)}, nil
+	return &input{env: env, in: in, exprs: exprs, keys: partition, copied: copied}, nil
 }
 
 func (p *input) reset() {
 	p.chunks.Reset()
-	p.left, p.last, p.ended, p.ask = nil, p.last[:0], false, threshold.FirstWindowRows
+	p.left, p.last, p.ended, p.ask, p.widest = nil, p.last[:0], false, threshold.FirstWindowRows, 0
 }
+
+// fit lowers n to the number of rows whose results are sure to fit into a batch.
+func (p *input) fit(n int) int { return p.env.Batches.Rows(n, p.widest*len(p.copied)) }
 
 // partition appends rows of the current partition, until it ends or rows has at least want of them. whole reports
 // whether it has ended.
@@ -64,7 +68,7 @@ func (p *input) partition(rows *spill.Rows, want int) (whole bool, err error) {
 			break
 		}
 		p.last = append(p.last[:0], p.cols...)
-		for k := p.keys.first; k < p.keys.first+len(p.keys.compare); k++ {
+		for _, k := range p.keys.columns {
 			p.last[k] = vector.NewConst(p.cols[k], int(row))
 		}
 		if rows.Len() >= want {
@@ -86,10 +90,10 @@ func (p *input) read() error {
 			p.ended = true
 			return nil
 		}
-		if p.compact && b.N > vector.Size {
+		if p.compact && !consecutive(b) {
 			b = p.compacted(b)
 		}
-		p.left, p.n = b.Selection(nil), b.N
+		p.left = b.Selection(nil)
 		p.cols = append(p.cols[:0], b.Cols...)
 		for _, e := range p.exprs {
 			v, err := e.Run(b, p.left)
@@ -98,11 +102,39 @@ func (p *input) read() error {
 			}
 			p.cols = append(p.cols, v)
 		}
+		for _, k := range p.copied {
+			p.widest = max(p.widest, widest(p.cols[k], p.left))
+		}
 		if err := p.env.Interrupt(); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// consecutive reports whether a batch has the usual size and no gaps. That of another window may be a little longer.
+func consecutive(b *vector.Batch) bool {
+	for k, i := range b.Sel {
+		if i != b.Sel[0]+int32(k) {
+			return false
+		}
+	}
+	return b.N <= vector.Size+sliceAlignment
+}
+
+// widest returns the greatest Width among some rows.
+func widest(v *vector.Vector, sel []int32) (width int) {
+	if v.Phys() == types.Bytes {
+		views, mask := vector.Of[vector.View](v), v.Mask()
+		for _, i := range sel {
+			width = max(width, int(views[int(i)&mask].Len))
+		}
+	} else if _, _, scaled := v.Scaled(); !scaled {
+		for _, i := range sel {
+			width = max(width, v.Width(int(i)))
+		}
+	}
+	return width
 }
 
 func (p *input) compacted(b *vector.Batch) *vector.Batch {

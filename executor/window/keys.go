@@ -3,21 +3,23 @@ package window
 import (
 	"slices"
 
+	"datapunk/internal/sliceutil"
 	"datapunk/sql/expr"
 	"datapunk/types"
 	"datapunk/types/kernel"
 	"datapunk/types/vector"
 )
 
-// keys compares rows for equality in a range of adjacent columns.
+// keys compares rows for equality in some columns.
 type keys struct {
-	first   int
+	columns []int
 	compare []kernel.Compare
 	whole   bool // all keys are 32- or 64-bit integers, and can be compared bitwise
 }
 
-func newKeys(first int, list []expr.Expr) keys {
-	k := keys{first: first, whole: true}
+// newKeys prepares to compare expressions. column returns the column that holds one.
+func newKeys(list []expr.Expr, column func(expr.Expr) int) keys {
+	k := keys{columns: sliceutil.Map(list, column), whole: true}
 	for _, e := range list {
 		k.compare = append(k.compare, kernel.Comparer(e.Type(), e.Collation()))
 		k.whole = k.whole && (e.Type().Phys == types.Int32 || e.Type().Phys == types.Int64)
@@ -28,7 +30,7 @@ func newKeys(first int, list []expr.Expr) keys {
 // same reports whether row i of a and row j of b have equal keys. Two nulls count as equal.
 func (k *keys) same(a []*vector.Vector, i int, b []*vector.Vector, j int) bool {
 	for n, compare := range k.compare {
-		x, y := a[k.first+n], b[k.first+n]
+		x, y := a[k.columns[n]], b[k.columns[n]]
 		xn, yn := x.Null(i), y.Null(j)
 		switch {
 		case xn || yn:
@@ -48,8 +50,7 @@ func (k *keys) same(a []*vector.Vector, i int, b []*vector.Vector, j int) bool {
 
 // run returns the number of leading rows of sel that equal the first.
 func (k *keys) run(cols []*vector.Vector, sel []int32) int {
-	own := cols[k.first:][:len(k.compare)]
-	if !k.whole || slices.ContainsFunc(own, func(v *vector.Vector) bool { return v.Const || len(v.Nulls) > 0 }) {
+	if !k.whole || slices.ContainsFunc(k.columns, func(c int) bool { return cols[c].Const || len(cols[c].Nulls) > 0 }) {
 		n := 1
 		for n < len(sel) && k.same(cols, int(sel[n-1]), cols, int(sel[n])) {
 			n++
@@ -59,8 +60,8 @@ func (k *keys) run(cols []*vector.Vector, sel []int32) int {
 	// Test all keys on a few rows first, then on more, since the first key alone may stay equal for a long time.
 	for from, to := 0, min(8, len(sel)); ; from, to = to-1, min(4*to, len(sel)) {
 		some := sel[from:to]
-		for _, v := range own {
-			if v.Phys() == types.Int32 {
+		for _, c := range k.columns {
+			if v := cols[c]; v.Phys() == types.Int32 {
 				some = leading(vector.Of[int32](v), some)
 			} else {
 				some = leading(vector.Of[int64](v), some)
@@ -86,7 +87,7 @@ func leading[T comparable](values []T, sel []int32) []int32 {
 // markChanges sets changed[k] where row sel[k] differs from the row before it.
 func (k *keys) markChanges(cols []*vector.Vector, sel []int32, changed []bool) {
 	for n, compare := range k.compare {
-		switch v := cols[k.first+n]; {
+		switch v := cols[k.columns[n]]; {
 		case v.Const:
 		case len(v.Nulls) == 0 && v.Phys() == types.Int32:
 			markChanges(vector.Of[int32](v), sel, changed)

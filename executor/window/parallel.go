@@ -174,6 +174,7 @@ func (w *Window) newRangeClone(env *op.Env) (op.Clone, error) {
 		return nil, err
 	}
 	other.reset(w.rows.Shared())
+	other.input.widest = w.input.widest
 	if other.frames, err = newFrames(other); err != nil {
 		return nil, err
 	}

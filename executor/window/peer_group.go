@@ -1,8 +1,6 @@
 package window
 
 import (
-	"slices"
-
 	"datapunk/executor/spill"
 	"datapunk/types/vector"
 )
@@ -10,20 +8,21 @@ import (
 // peerGroup iterates over the peer groups of a window partition: the runs of rows with equal ORDER BY keys.
 type peerGroup struct {
 	w          *Window
-	keys       *keys
-	head, look *spill.Cursor // at the group's first row, and at the row compared with it
+	head, look *spill.Cursor // at the row before the marked ones, and at those
 	number     int
 	first, end int
-	sel        []int32 // scratch
-	changed    []bool
+	// starts marks the rows that begin a peer group, for a batch of rows from marked on.
+	starts []bool
+	marked int
+	sel    []int32
 }
 
-func newPeerGroup(w *Window, k *keys) *peerGroup {
-	return &peerGroup{w: w, keys: k, head: w.cursor(), look: w.cursor()}
+func newPeerGroup(w *Window) *peerGroup {
+	return &peerGroup{w: w, head: w.cursor(), look: w.cursor()}
 }
 
 // begin moves to the position before the first peer group of a partition.
-func (g *peerGroup) begin() { g.number, g.first, g.end = -1, 0, 0 }
+func (g *peerGroup) begin() { g.number, g.first, g.end, g.starts = -1, 0, 0, g.starts[:0] }
 
 // next advances to the next peer group, and returns false if there is none.
 func (g *peerGroup) next() (bool, error) {
@@ -33,48 +32,47 @@ func (g *peerGroup) next() (bool, error) {
 	}
 	g.number++
 	g.first = g.end
-	if len(g.keys.compare) == 0 {
+	if len(g.w.order.columns) == 0 {
 		g.end = n
 		return true, nil
 	}
-	i, err := g.head.At(g.first)
-	if err != nil {
-		return false, err
-	}
 	for g.end++; g.end < n; g.end++ {
-		j, err := g.look.At(g.end)
-		if err != nil {
-			return false, err
+		if uint(g.end-g.marked) >= uint(len(g.starts)) {
+			if err := g.mark(g.end); err != nil {
+				return false, err
+			}
 		}
-		if !g.keys.same(g.head.Block.Cols, i, g.look.Block.Cols, j) {
+		if g.starts[g.end-g.marked] {
 			break
 		}
 	}
 	return true, nil
 }
 
-// skipBefore fast-forwards over peer groups, counting them a batch of rows at a time, so that the following call of
-// next arrives at the group that contains row. It does nothing if the current group contains row.
+// mark fills g.starts for a batch of rows. row is the first of them, but not of the partition.
+func (g *peerGroup) mark(row int) error {
+	previous, err := g.head.At(row - 1)
+	if err != nil {
+		return err
+	}
+	at, err := g.look.At(row)
+	if err != nil {
+		return err
+	}
+	n := min(g.look.End-row, vector.Size)
+	g.marked, g.starts, g.sel = row, resized(g.starts, n), resized(g.sel, n)
+	for k := range g.sel {
+		g.sel[k], g.starts[k] = int32(at+k), false
+	}
+	g.w.order.markChanges(g.look.Block.Cols, g.sel, g.starts)
+	g.starts[0] = !g.w.order.same(g.head.Block.Cols, previous, g.look.Block.Cols, at)
+	return nil
+}
+
+// skipBefore passes over peer groups, so that the following call of next arrives at the group that contains row. It
+// does nothing if the current group contains row.
 func (g *peerGroup) skipBefore(row int) error {
 	for g.end < row {
-		at, err := g.look.At(g.end)
-		if err != nil {
-			return err
-		}
-		n := min(row+1, g.look.End, g.end+vector.Size) - g.end
-		g.sel, g.changed = g.sel[:0], slices.Grow(g.changed[:0], n)[:n]
-		for i := range n {
-			g.sel = append(g.sel, int32(at+i))
-		}
-		clear(g.changed)
-		g.keys.markChanges(g.look.Block.Cols, g.sel, g.changed)
-		from := g.end
-		for i, changed := range g.changed {
-			if changed {
-				g.number, g.end = g.number+1, from+i
-			}
-		}
-		// The last of these groups may go on in further batches.
 		if _, err := g.next(); err != nil {
 			return err
 		}

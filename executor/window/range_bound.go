@@ -2,6 +2,7 @@ package window
 
 import (
 	"datapunk/executor/spill"
+	"datapunk/internal/optimization"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -20,11 +21,12 @@ type rangeBound struct {
 	args  *vector.Batch
 	at    int
 	look  *spill.Cursor // reads the row at the bound's current position
-	// fixed enables a fast path for timestamps with an offset of constant length, which avoids calling in_range. The
-	// bound is then the current row's timestamp plus shift microseconds, and a value is in range if it is ≤ the bound
-	// when less is set, and otherwise if it is ≥ the bound.
+	// fixed enables a fast path for integers, and for dates and timestamps with an offset of constant length, which
+	// avoids calling in_range. The bound is then the current row's value times unit, plus shift. A value is in range if
+	// it is ≤ the bound when less is set, and otherwise if it is ≥ the bound.
 	fixed, less bool
-	shift       int64
+	unit, shift int64
+	safe        int64 // the magnitude of the values below which nothing overflows
 	// monotonic means that a later row never has an earlier bound. That can fail for offsets in months or days, which
 	// vary in length.
 	monotonic bool
@@ -55,11 +57,20 @@ func newRangeBound(w *Window, offset *vector.Vector, start bool) (*rangeBound, e
 	// of adding it, and less tests value ≤ bound instead of value ≥ bound.
 	sub, less := (bound == logical.Preceding) != desc, start == desc
 	call.Args = append(call.Args, expr.NewConst(types.BoolType, sub), expr.NewConst(types.BoolType, less))
-	if t := fn.Args[0]; fn.IsBuiltin() && (t == types.Timestamp || t == types.Timestamptz) {
+	e.unit = 1
+	switch t, fast := fn.Args[0], w.env.Uses(optimization.BatchedWindows); {
+	case !fn.IsBuiltin():
+	case t == types.Timestamp || t == types.Timestamptz:
 		e.shift, e.fixed = w.fixedLength(vector.Of[datetime.Interval](offset)[0], t)
-		if e.less = less; sub {
-			e.shift = -e.shift
-		}
+	case fast && t == types.Date:
+		e.shift, e.fixed = w.fixedLength(vector.Of[datetime.Interval](offset)[0], types.Timestamp)
+		e.unit = day
+	case fast && (t == types.Int2 || t == types.Int4 || t == types.Int8):
+		e.shift = integer(offset, 0)
+		e.fixed = uint64(e.shift) < safeMicros
+	}
+	if e.less, e.safe = less, safeMicros/e.unit; sub {
+		e.shift = -e.shift
 	}
 	if e.monotonic = fn.IsBuiltin(); fn.Args[2].Phys == types.Interval && !e.fixed {
 		e.monotonic = e.monotonic && fn.Args[0] != types.Timestamptz && vector.Of[datetime.Interval](offset)[0].Months == 0
@@ -73,11 +84,12 @@ func newRangeBound(w *Window, offset *vector.Vector, start bool) (*rangeBound, e
 // cannot overflow, so they need no range check.
 const safeMicros = 1 << 55
 
+const day = 86400e6 // microseconds
+
 // fixedLength returns the length of an interval in microseconds. ok is false if the length depends on the timestamp of
 // type t to which it is added, as with months or with days across daylight saving changes, or if it is negative or very
 // large.
 func (w *Window) fixedLength(v datetime.Interval, t *types.Type) (micros int64, ok bool) {
-	const day = 86400e6
 	f := w.env.Format
 	equalDays := t == types.Timestamp || f != nil && f.Datetime != nil && f.Datetime.Zone != nil && f.Datetime.Zone.Name() == "UTC"
 	ok = v.Months == 0 && (v.Days == 0 || equalDays) && uint64(v.Days) < safeMicros/uint64(day) && uint64(v.Micros) < safeMicros
@@ -93,7 +105,7 @@ func (e *rangeBound) of(row int) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	key := e.w.current.Block.Cols[e.w.layout.partition]
+	key := e.w.current.Block.Cols[e.w.order.columns[0]]
 	// The bound usually moves by a few rows, so step through them. If a parallel worker has skipped rows, use a binary
 	// search instead.
 	bisect := e.far
@@ -107,7 +119,7 @@ func (e *rangeBound) of(row int) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		passed, err := e.passed(e.look.Block.Cols[e.w.layout.partition], i, key, current)
+		passed, err := e.passed(e.look.Block.Cols[e.w.order.columns[0]], i, key, current)
 		if err != nil {
 			return 0, err
 		}
@@ -136,10 +148,21 @@ func (e *rangeBound) passed(v *vector.Vector, i int, key *vector.Vector, current
 	return in == e.start, err
 }
 
+func integer(v *vector.Vector, i int) int64 {
+	switch i = v.Index(i); v.Phys() {
+	case types.Int16:
+		return int64(vector.Of[int16](v)[i])
+	case types.Int32:
+		return int64(vector.Of[int32](v)[i])
+	}
+	return vector.Of[int64](v)[i]
+}
+
 func (e *rangeBound) inRange(v *vector.Vector, i int, key *vector.Vector, current int) (bool, error) {
 	if e.fixed {
-		if x, base := vector.Of[int64](v)[v.Index(i)], vector.Of[int64](key)[key.Index(current)]; -safeMicros < base && base < safeMicros {
-			return x == base+e.shift || (x < base+e.shift) == e.less, nil
+		if x, base := integer(v, i), integer(key, current); -e.safe < min(x, base) && max(x, base) < e.safe {
+			x, limit := x*e.unit, base*e.unit+e.shift
+			return x == limit || (x < limit) == e.less, nil
 		}
 	}
 	for k, from := range []*vector.Vector{v, key} {

@@ -11,8 +11,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// vectorized computes window aggregates for a batch of rows of one partition at once, if their states are small and can
-// be merged exactly. It works as if by GROUP BY, with one group for each distinct frame.
+// vectorized computes a batch of rows of one buffered partition at once. An aggregate whose states are small and can be
+// merged exactly works as if by GROUP BY, with one group for each distinct frame.
 //
 // Frames that start at the partition's first row (running frames) are prefix sums of states. Overlapping moving frames
 // share a pivot row, the end of the first of them. Each is then the merge of a suffix of the rows before the pivot and
@@ -24,107 +24,108 @@ type vectorized struct {
 	// For each frame, before holds its rows before the pivot that the next frame lacks, and behind its rows after the
 	// pivot that the previous frame lacks.
 	before, behind []span
-	pivots         []bool // per frame: whether it starts a new pivot
-	values         []vector.Vector
+	pivots         []bool        // per frame: whether it starts a new pivot
+	values         vector.Vector // of one aggregate, for each frame
+	kernels        bool          // some call has one
 }
 
-// span is the range of rows [from, to).
-type span struct{ from, to int }
-
-// newVectorized returns nil unless all calls are aggregates whose states are small and can be merged exactly.
+// newVectorized returns nil unless each call has a kernel or is a built-in aggregate with narrow results.
 func newVectorized(w *Window) *vectorized {
-	if !w.env.Uses(optimization.BatchedWindows) {
-		return nil
-	}
-	if w.node.Frame.Exclude != logical.ExcludeNone || slices.ContainsFunc(w.calls, func(c *call) bool {
+	if !w.env.Uses(optimization.BatchedWindows) || w.node.Frame.Exclude != logical.ExcludeNone || slices.ContainsFunc(w.calls, func(c *call) bool {
 		a, ok := c.run.(*aggregate)
-		return !ok || a.framer != nil || !a.smallAndExact()
+		return c.kernel == nil && !(ok && a.narrow())
 	}) {
 		return nil
 	}
-	return &vectorized{w: w, values: make([]vector.Vector, len(w.calls))}
+	return &vectorized{w: w, kernels: slices.ContainsFunc(w.calls, func(c *call) bool { return c.kernel != nil })}
 }
 
 // compute writes the window results of the next n rows to w.results, starting at position at. If a row fails, it
 // returns the error and the number of rows before it.
 func (v *vectorized) compute(at, n int) (rows int, err error) {
 	w := v.w
-	err = v.findFrames(n)
-	if len(v.frames) == 0 {
-		return 0, err
+	var cols []*vector.Vector
+	if all := w.rows.InMemory(); all != nil {
+		cols = all.Cols
 	}
-	if !v.computeAll() {
-		if good, failed := v.computeSingly(); failed != nil {
-			rows, _ = slices.BinarySearch(v.positions, int32(good))
-			v.positions, err = v.positions[:rows], failed
-		}
-	}
-	for i := range w.calls {
-		w.results[i].Gather(at, &v.values[i], v.positions)
-	}
-	return len(v.positions), err
-}
-
-// findFrames stores the frames of the next n rows in v.frames, and each row's index into them in v.positions. On an
-// error these cover the rows before the failing one.
-func (v *vectorized) findFrames(n int) (err error) {
-	w := v.w
-	frames, positions := slices.Grow(v.frames[:0], n), slices.Grow(v.positions[:0], n)
-	for len(positions) < n {
-		var f *function.Frame
-		if f, err = w.frames.of(w.done + len(positions)); err != nil {
+	rows, err = v.findFrames(n)
+	for i, c := range w.calls {
+		if rows == 0 {
 			break
 		}
-		rows := 1
-		if w.peersShareValue {
-			rows = min(f.PeerEnd-f.Row, n-len(positions))
-		}
-		for range rows {
-			positions = append(positions, int32(len(frames)))
-		}
-		frames = append(frames, span{f.Start, f.End})
-	}
-	v.frames, v.positions = frames, positions
-	return err
-}
-
-// computeAll computes the aggregates of all frames in v.frames at once. It returns false if that does not pay off or
-// raises an error; the caller then computes them one at a time.
-func (v *vectorized) computeAll() bool {
-	running := v.w.node.Frame.Start == logical.UnboundedPreceding
-	if first := v.frames[0]; len(v.frames) == 1 || !running && first.to-first.from > threshold.MaxVectorizedFrame {
-		return false
-	}
-	v.split(running)
-	for i, c := range v.w.calls {
-		a := c.run.(*aggregate)
-		state, err := v.states(a, running)
-		if v.values[i].Init(c.node.T, len(v.frames)); err != nil || state.Result(0, len(v.frames), &v.values[i]) != nil {
-			return false
-		}
-	}
-	return true
-}
-
-// computeSingly computes the aggregates of the frames in v.frames one at a time. If one fails, it returns the error and
-// the number of frames before it.
-func (v *vectorized) computeSingly() (int, error) {
-	for i, c := range v.w.calls {
-		a := c.run.(*aggregate)
-		if v.values[i].Init(c.node.T, len(v.frames)); a.to > v.frames[0].to {
-			// A failed computeAll has advanced the state too far.
-			if err := a.Partition(c); err != nil {
+		if c.kernel != nil && (c.kernel.extreme == nil || cols != nil) {
+			w.batch.resize(w.done, rows)
+			if err := c.evaluate(&w.batch, cols, w.results[i], at); err != nil {
 				return 0, err
 			}
+			continue
+		}
+		if good, failed := v.aggregate(c.run.(*aggregate)); failed != nil {
+			rows, _ = slices.BinarySearch(v.positions, int32(good))
+			v.frames, v.positions, err = v.frames[:good], v.positions[:rows], failed
+		}
+		w.results[i].Gather(at, &v.values, v.positions)
+	}
+	return rows, err
+}
+
+// findFrames stores the frames of the next n rows in v.frames, and each row's index into them in v.positions. For
+// kernels it also describes the rows in Window.batch. It returns n, or the number of rows before an error.
+func (v *vectorized) findFrames(n int) (rows int, err error) {
+	w, b := v.w, &v.w.batch
+	if v.kernels {
+		b.resize(w.done, n)
+		for k := range b.partition {
+			b.partition[k] = span{0, w.rows.Len()}
+		}
+	}
+	if !w.readsPeers && !w.readsFrame {
+		return n, nil
+	}
+	frames, positions := slices.Grow(v.frames[:0], n), resized(v.positions, n)
+	for rows < n {
+		var f *function.Frame
+		if f, err = w.frames.of(w.done + rows); err != nil {
+			break
+		}
+		end, frame := rows+1, span{f.Start, f.End}
+		if w.node.Frame.Mode != logical.RowsMode {
+			end = min(f.PeerEnd-w.done, n)
+		}
+		if rows == 0 || frame != frames[len(frames)-1] {
+			frames = append(frames, frame)
+		}
+		for k := rows; k < end && v.kernels; k++ {
+			b.peers[k], b.frame[k], b.group[k] = span{f.Peer, f.PeerEnd}, frame, f.Group
+		}
+		for ; rows < end; rows++ {
+			positions[rows] = int32(len(frames) - 1)
+		}
+	}
+	v.frames, v.positions = frames, positions[:rows]
+	return rows, err
+}
+
+// aggregate writes the aggregates of v.frames to v.values. If one fails, it returns the error and the number of frames
+// before it.
+func (v *vectorized) aggregate(a *aggregate) (int, error) {
+	c, first := a.call, v.frames[0]
+	v.values.Init(c.node.T, len(v.frames))
+	if len(v.frames) > 1 && (a.exact && first.to-first.from <= threshold.MaxVectorizedFrame || !c.site.Moving && (a.exact || a.inexact)) {
+		if state, err := v.states(a); err == nil && state.Result(0, len(v.frames), &v.values) == nil {
+			return len(v.frames), nil
+		}
+		// Find the frame that fails.
+		v.values.Init(c.node.T, len(v.frames))
+		if err := a.Partition(c); err != nil {
+			return 0, err
 		}
 	}
 	var f function.Frame
 	for k, frame := range v.frames {
 		f.Start, f.End = frame.from, frame.to
-		for i, c := range v.w.calls {
-			if err := c.run.Row(&f, &v.values[i], k); err != nil {
-				return k, vector.WithoutRow(err)
-			}
+		if err := a.Row(&f, &v.values, k); err != nil {
+			return k, vector.WithoutRow(err)
 		}
 	}
 	return len(v.frames), nil
@@ -148,21 +149,13 @@ func (v *vectorized) split(running bool) {
 }
 
 // states returns an aggregator that has one group for each frame of the batch, holding that frame's state.
-func (v *vectorized) states(a *aggregate, running bool) (function.Aggregator, error) {
-	last := len(v.frames) - 1
-	var first function.Aggregator // of the rows of a running frame before the pivot
-	if running {
-		if err := a.add(a.state, 0, a.entering, a.to, v.frames[0].to); err != nil {
-			a.to = a.call.Len() + 1 // forces a restart of the state
-			return nil, err
-		}
-		first, a.to = a.state, v.frames[0].to
+func (v *vectorized) states(a *aggregate) (function.Aggregator, error) {
+	if !a.call.site.Moving {
+		return v.runningStates(a)
 	}
+	v.split(false)
 	prefixes, err := a.grouped(a.entering, v.behind)
-	if err == nil && running {
-		err = prefixes.Merge(first, 0, 0)
-	}
-	for k := 1; k <= last && err == nil; k++ {
+	for k := 1; k < len(v.frames) && err == nil; k++ {
 		if !v.pivots[k] {
 			err = prefixes.Merge(prefixes, k-1, k)
 		}
@@ -170,20 +163,41 @@ func (v *vectorized) states(a *aggregate, running bool) (function.Aggregator, er
 	if err != nil {
 		return nil, err
 	}
-	if running { // the next batch goes on from the last frame
-		if err = a.restart(0); err == nil {
-			err = a.state.Merge(prefixes, last, 0)
-		}
-		a.to = v.frames[last].to
-		return prefixes, err
-	}
 	suffixes, err := a.grouped(a.leaving, v.before)
-	for k := last; k >= 0 && err == nil; k-- {
+	for k := len(v.frames) - 1; k >= 0 && err == nil; k-- {
 		if err = prefixes.Merge(suffixes, k, k); err == nil && !v.pivots[k] {
 			err = suffixes.Merge(suffixes, k, k-1)
 		}
 	}
 	return prefixes, err
+}
+
+// runningStates is states for frames that start at the partition's first row. It advances a.state to the last of them.
+func (v *vectorized) runningStates(a *aggregate) (states function.Aggregator, err error) {
+	if err := a.add(a.state, 0, a.entering, a.to, v.frames[0].to); err != nil {
+		return nil, err
+	}
+	if v.split(true); a.exact {
+		states, err = a.grouped(a.entering, v.behind)
+	} else {
+		states, err = a.fresh(len(v.frames))
+	}
+	if err == nil {
+		err = states.Merge(a.state, 0, 0)
+	}
+	last := len(v.frames) - 1
+	for k := 1; k <= last && err == nil; k++ {
+		if err = states.Merge(states, k-1, k); err == nil && !a.exact { // floats must be added in order
+			err = a.add(states, int32(k), a.entering, v.behind[k].from, v.behind[k].to)
+		}
+	}
+	if err == nil {
+		err = a.restart(0)
+	}
+	if a.to = v.frames[last].to; err == nil {
+		err = a.state.Merge(states, last, 0)
+	}
+	return states, err
 }
 
 // grouped returns a new aggregator with one group for each range of rows. The ranges must ascend.
@@ -216,7 +230,7 @@ func (a *aggregate) grouped(rows *spill.Cursor, ranges []span) (function.Aggrega
 			}
 		}
 		if n > 0 {
-			if err := state.Add(groups[:n], a.call.args(rows), sel[:n]); err != nil {
+			if err := state.Add(groups[:n], a.call.args(rows.Block.Cols), sel[:n]); err != nil {
 				return nil, err
 			}
 		}

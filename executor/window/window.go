@@ -1,7 +1,8 @@
 // Package window evaluates window functions over the partitions of a sorted input.
 //
-// Each partition is buffered, in memory or on disk, and each call is evaluated over the frame of each row. Partitions
-// that lie within one input batch are evaluated in place if the calls allow it (batched.go).
+// Each partition is buffered, in memory or on disk, and each call is evaluated over the frame of each row. There are
+// three fast paths. A window whose calls read only nearby rows needs no buffer (streamed.go). Partitions that lie within
+// one input batch are evaluated in place (batched.go), and larger ones a batch of frames at a time (vectorized.go).
 //
 // Invariants:
 //
@@ -33,16 +34,18 @@ type Window struct {
 	node    *plan.Window
 	in      op.Operator
 	input   *input
-	layout  layout
-	types   []*types.Type // of a partition's rows
+	types   []*types.Type // of a partition's rows: the input's columns, then the keys and arguments that are computed
+	order   keys          // compares the ORDER BY keys
 	calls   []*call
 	start   *eval.Eval // offsets of the frame
 	end     *eval.Eval
 	cursors []*spill.Cursor
-	// These are fast paths, for many small partitions and for batches of aggregate frames respectively. Each is nil
-	// unless it supports all calls.
-	batched    *batched
-	vectorized *vectorized
+	// Each fast path is nil unless it supports all calls.
+	streamed               *streamed
+	batched                *batched
+	vectorized             *vectorized
+	batch                  frameBatch
+	readsPeers, readsFrame bool // for some call
 
 	rows            *spill.Rows // buffers the current partition
 	current         *spill.Cursor
@@ -58,12 +61,9 @@ type Window struct {
 	split           bool  // workers compute the rows
 	out             vector.Batch
 	sel             []int32
+	view            []*vector.Vector // the rows of a large block that out shows
 	zeros           []int32
 }
-
-// layout holds the column positions at which the sections of a buffered row end: first the input columns, then the
-// partition keys. The order keys and the arguments of the calls follow.
-type layout struct{ input, partition int }
 
 // New compiles a window node's keys, frame and calls, and returns a Window over in, which must be sorted by the
 // partition and order keys.
@@ -71,34 +71,37 @@ func New(env *op.Env, node *plan.Window, in op.Operator) (*Window, error) {
 	w := &Window{env: env, node: node, in: in}
 	w.types = sliceutil.Map(node.Input.Output(), func(c plan.Column) *types.Type { return c.T })
 	var computed []expr.Expr
-	w.layout.input = len(w.types)
-	computed = append(computed, node.Partition...)
-	w.layout.partition = w.layout.input + len(node.Partition)
-	for _, o := range node.Order {
-		computed = append(computed, o.Expr)
+	layout := plan.Layout(node.Input.Output())
+	column := func(e expr.Expr) int {
+		if c, ok := e.(*expr.Column); ok {
+			if place, ok := layout[c.ID]; ok && w.types[place] == c.T {
+				return place
+			}
+		}
+		computed, w.types = append(computed, e), append(w.types, e.Type())
+		return len(w.types) - 1
 	}
+	partition := newKeys(node.Partition, column)
+	w.order = newKeys(sliceutil.Map(node.Order, func(o expr.Order) expr.Expr { return o.Expr }), column)
+	var copied []int
 	for _, n := range node.Calls {
-		c, err := newCall(w, n, w.layout.input+len(computed))
+		c, err := newCall(w, n, column)
 		if err != nil {
 			return nil, err
 		}
 		w.calls = append(w.calls, c)
 		w.results = append(w.results, vector.New(n.T, 1))
-		computed = append(computed, n.Args...)
-		if n.Filter != nil {
-			computed = append(computed, n.Filter)
-		}
+		copied = append(copied, c.copiedColumns()...)
+		peers, frame := c.reads()
+		w.readsPeers, w.readsFrame = w.readsPeers || peers, w.readsFrame || frame
 	}
 	env.Batches.Own(w.results...)
-	for _, e := range computed {
-		w.types = append(w.types, e.Type())
-	}
 	w.streaming = len(node.Order) > 0 && (node.Frame.End == logical.CurrentRow || node.Frame.End == logical.Preceding) &&
 		!slices.ContainsFunc(w.calls, func(c *call) bool { return c.ahead })
 	w.peersShareValue = node.Frame.Mode != logical.RowsMode && node.Frame.Exclude == logical.ExcludeNone &&
 		!slices.ContainsFunc(w.calls, func(c *call) bool { return c.node.Func.Impl.Window != nil })
 	var err error
-	if w.input, err = newInput(env, node, in, computed); err != nil {
+	if w.input, err = newInput(env, node, in, computed, partition, copied); err != nil {
 		return nil, err
 	}
 	bounds, err := op.Compile([]expr.Expr{node.Frame.StartValue, node.Frame.EndValue}, nil, env)
@@ -106,15 +109,22 @@ func New(env *op.Env, node *plan.Window, in op.Operator) (*Window, error) {
 		return nil, err
 	}
 	w.start, w.end = bounds[0], bounds[1]
-	w.batched, w.vectorized = newBatched(w), newVectorized(w)
-	w.input.compact = w.batched != nil
+	if w.streamed = newStreamed(w); w.streamed == nil {
+		w.batched, w.vectorized = newBatched(w), newVectorized(w)
+	}
+	w.input.compact = w.batched != nil || slices.ContainsFunc(computed, func(e expr.Expr) bool {
+		_, constant := e.(*expr.Const)
+		return !constant
+	})
 	return w, nil
 }
 
 // Open opens the input.
 func (w *Window) Open() error {
 	w.reset(w.env.Space.NewRows(spill.Window, w.types))
-	w.input.reset()
+	if w.input.reset(); w.streamed != nil {
+		w.streamed.reset()
+	}
 	return w.in.Open()
 }
 
@@ -147,6 +157,9 @@ func (w *Window) Next(budget int) (*vector.Batch, error) {
 			return nil, err
 		}
 	}
+	if w.streamed != nil {
+		return w.streamed.next(budget)
+	}
 	if w.done >= w.ready && w.whole && w.batched != nil {
 		if b, err := w.batched.next(budget); b != nil || err != nil {
 			return b, err
@@ -161,35 +174,71 @@ func (w *Window) Next(budget int) (*vector.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	block := w.current.Block
-	for i, c := range w.calls {
-		w.results[i].Init(c.node.T, block.N)
-	}
-	n := min(budget, vector.Size, w.current.End-w.done, w.ready-w.done)
-	if w.sel = w.sel[:0]; w.vectorized != nil && n >= threshold.MinVectorizedFrames {
-		n, w.held = w.vectorized.compute(first, n)
-		for i := range n {
-			w.sel = append(w.sel, int32(first+i))
+	n := w.input.fit(min(budget, vector.Size, w.current.End-w.done, w.ready-w.done))
+	cols := w.current.Block.Cols
+	if !w.rows.Spilled() && w.current.Block.N > vector.Size { // results, here and above, are as long as the columns
+		if n == vector.Size && n > sliceAlignment {
+			n -= first % sliceAlignment
 		}
+		cols = w.slice(first-first%sliceAlignment, first+n)
+		first %= sliceAlignment
+	}
+	for i, c := range w.calls {
+		w.results[i].Init(c.node.T, first+n)
+	}
+	before := w.done
+	if w.vectorized != nil && n >= threshold.MinVectorizedFrames && w.rows.Len() <= math.MaxInt32 {
+		n, w.held = w.vectorized.compute(first, n)
 		w.done += n
 	} else {
 		w.held = w.computeRows(first, n)
 	}
-	if w.held != nil && len(w.sel) == 0 {
+	if w.done == before {
 		return nil, w.held
 	}
-	w.out = vector.Batch{Cols: append(append(w.out.Cols[:0], block.Cols[:w.layout.input]...), w.results...), N: block.N, Sel: w.sel}
-	return &w.out, w.env.Interrupt()
+	return w.output(cols, first, w.done-before), w.env.Interrupt()
 }
 
-// computeRows computes the window functions for up to n rows one at a time, starting at position first of the current
-// block, and appends their positions to w.sel.
+// sliceAlignment divides the first row of a slice of a vector.
+const sliceAlignment = 64
+
+// slice returns the rows [from, to) of the input columns in the current block, without copying them.
+func (w *Window) slice(from, to int) []*vector.Vector {
+	for len(w.view) < len(w.node.Input.Output()) {
+		w.view = append(w.view, new(vector.Vector))
+	}
+	for k, v := range w.view {
+		*v = w.current.Block.Cols[k].Slice(from, to)
+	}
+	return w.view
+}
+
+// output returns n rows of the input columns and of w.results, starting at position first.
+func (w *Window) output(cols []*vector.Vector, first, n int) *vector.Batch {
+	cols = cols[:len(w.node.Input.Output())]
+	w.out = vector.Batch{Cols: append(append(w.out.Cols[:0], cols...), w.results...), N: first + n, Sel: w.selection(first, n)}
+	return &w.out
+}
+
+// selection returns n consecutive positions. They are valid until the next call.
+func (w *Window) selection(first, n int) []int32 {
+	if first+n <= vector.Size {
+		return vector.Sequence(nil, first+n)[first : first+n : first+n]
+	}
+	w.sel = resized(w.sel, n)
+	for k := range w.sel {
+		w.sel[k] = int32(first + k)
+	}
+	return w.sel
+}
+
+// computeRows computes the window functions for up to n rows one at a time, and writes them to w.results, starting at
+// position first.
 func (w *Window) computeRows(first, n int) error {
 	for i := first; i < first+n; i++ {
 		if err := w.compute(i); err != nil {
 			return err
 		}
-		w.sel = append(w.sel, int32(i))
 		if w.done++; w.peersShareValue {
 			i += w.repeat(i+1, min(w.frames.PeerEnd-w.done, first+n-i-1))
 		}
@@ -201,7 +250,7 @@ func (w *Window) computeRows(first, n int) error {
 }
 
 // repeat copies the results of the row just computed to the given number of following rows, which are its peers and
-// have the same frame. They start at position at of the current block. It returns rows.
+// have the same frame. They start at position at of w.results. It returns rows.
 func (w *Window) repeat(at, rows int) int {
 	if rows == 0 {
 		return 0
@@ -209,9 +258,6 @@ func (w *Window) repeat(at, rows int) int {
 	w.zeros = slices.Grow(w.zeros[:0], rows)[:rows]
 	for i, c := range w.calls {
 		w.results[i].Gather(at, c.run.(*aggregate).value, w.zeros)
-	}
-	for i := range rows {
-		w.sel = append(w.sel, int32(at+i))
 	}
 	w.done += rows
 	return rows
@@ -280,6 +326,7 @@ func (w *Window) load() (bool, error) {
 // beginCalls tells each window function that a new partition begins.
 func (w *Window) beginCalls() error {
 	for _, c := range w.calls {
+		c.restartKernel()
 		if err := c.run.Partition(c); err != nil {
 			return err
 		}

@@ -174,9 +174,11 @@ func (a *sumFloat[T]) Add(groups []int32, args []*vector.Vector, sel []int32) er
 
 func (a *sumFloat[T]) Merge(other function.Aggregator, from, to int) error {
 	o := other.(*sumFloat[T])
-	if o.some[from] {
+	switch {
+	case !a.some[to]: // adding to 0 would lose the sign of -0
+		a.sum[to], a.some[to] = o.sum[from], o.some[from]
+	case o.some[from]:
 		a.sum[to] += o.sum[from]
-		a.some[to] = true
 	}
 	return nil
 }
