@@ -45,7 +45,14 @@ func (d *distinctSet) emitUnion(fn func(argRows) error) error {
 
 // oneToOne reports whether a worker has groups, and no two of them were merged into one.
 func oneToOne(into []int32) bool {
-	return len(into) > 0 && len(slices.Compact(slices.Sorted(slices.Values(into)))) == len(into)
+	var seen vector.Bitmap
+	for _, g := range into {
+		if seen.Get(int(g)) {
+			return false
+		}
+		seen.Set(int(g))
+	}
+	return len(into) > 0
 }
 
 // emitTables is emitUnion for sets in hash tables.

@@ -50,6 +50,21 @@ func (r argRows) renumbered(into []int32) argRows {
 	return r
 }
 
+// notNull returns the rows of r whose first argument is not null.
+func (r argRows) notNull() argRows {
+	v := r.args[0]
+	if len(v.Nulls) == 0 {
+		return r
+	}
+	sel, groups, mask, n := make([]int32, len(r.sel)), make([]int32, len(r.sel)), v.Mask(), 0
+	for k, i := range r.sel {
+		sel[n], groups[n] = i, r.groups[k]
+		n += 1 - v.Nulls.Bit(int(i)&mask)
+	}
+	r.sel, r.groups = sel[:n], groups[:n]
+	return r
+}
+
 // needsBuffer reports whether the call needs an inputBuffer.
 func (c *call) needsBuffer() bool { return c.node.Distinct || len(c.order) > 0 }
 
@@ -61,8 +76,12 @@ func newInputBuffer(space *spill.Space, c *call, g function.Aggregator, s *group
 		return nil
 	case orderless(g) && len(c.order) == 0 && len(c.direct) == 0 && c.run.Env.Uses(optimization.HashedDistinct):
 		return newDistinctSet(space, c, grouped)
-	case usesSelection(c, g):
+	case usesSelection(c, g) && hasWordEncoding(c.node.Args[0].Type()):
 		return newPercentileBuffer(space, c, g, grouped)
+	case usesSelection(c, g) && !hasEqualVariants(c.node.Args[0]):
+		return newValueBuffer(space, g, grouped)
+	case countsMode(c):
+		return newModeCounter(space, c, g, grouped)
 	}
 	k := newSortedInput(space, c, g, grouped)
 	k.compute = c.directIn(s)

@@ -39,13 +39,13 @@ type wordChunk struct {
 // percentileRowBytes is the memory per buffered row: its value, its group number, and a final copy of the value.
 const percentileRowBytes = 8 + 4 + 8
 
-// usesSelection reports whether a call is a percentile that can be computed by radix selection instead of sorting. Its
-// argument must be an integer or a float8, and its fractions must be the same for all groups.
+// usesSelection reports whether a call is a percentile that can be computed by selection instead of sorting. Its
+// fractions must be the same for all groups.
 func usesSelection(c *call, g function.Aggregator) bool {
 	if !c.run.Env.Uses(optimization.PercentileSelection) {
 		return false
 	}
-	if _, ok := g.(function.Picker); !ok || len(c.node.Args) != 1 || !hasWordEncoding(c.node.Args[0].Type()) {
+	if _, ok := g.(function.Picker); !ok || len(c.node.Args) != 1 {
 		return false
 	}
 	columns := map[expr.ColumnID]bool{}
@@ -222,12 +222,7 @@ func (k *percentileBuffer) byGroup() [][][]uint64 {
 	}
 	var at []int
 	for _, p := range k.chunks {
-		for _, g := range p.groups {
-			for int(g) >= len(at) {
-				at = append(at, 0)
-			}
-			at[g]++
-		}
+		at = countGroups(at, p.groups)
 	}
 	all, lists, out := make([]uint64, k.rows), make([][]uint64, len(at)), make([][][]uint64, len(at))
 	start := 0
@@ -245,6 +240,17 @@ func (k *percentileBuffer) byGroup() [][][]uint64 {
 	return out
 }
 
+// countGroups adds one to counts for each of groups, and extends it as needed.
+func countGroups(counts []int, groups []int32) []int {
+	for _, g := range groups {
+		for int(g) >= len(counts) {
+			counts = append(counts, 0)
+		}
+		counts[g]++
+	}
+	return counts
+}
+
 func (k *percentileBuffer) close() {
 	k.chunks, k.rows = nil, 0
 	k.memory.Close()
@@ -260,7 +266,7 @@ const bucketBits = 11
 
 // appendRanks does radix selection: it appends to out the values that would be at the given ascending ranks if all
 // lists were sorted together, with the smallest value at rank first. It counts the values in buckets, and recurses only
-// into buckets that contain a wanted rank.
+// into buckets that contain a wanted rank. It may reorder the lists.
 func appendRanks(out []uint64, lists [][]uint64, ranks []int64, first int64) []uint64 {
 	if len(ranks) == 0 {
 		return out
@@ -273,10 +279,16 @@ func appendRanks(out []uint64, lists [][]uint64, ranks []int64, first int64) []u
 		}
 	}
 	if least == greatest {
-		return append(out, slices.Repeat([]uint64{least}, len(ranks))...)
+		for range ranks {
+			out = append(out, least)
+		}
+		return out
 	}
 	if n <= threshold.MinRadixSelection {
-		all := slices.Concat(lists...)
+		all := lists[0]
+		if len(lists) > 1 {
+			all = slices.Concat(lists...)
+		}
 		slices.Sort(all)
 		for _, r := range ranks {
 			out = append(out, all[r-first])

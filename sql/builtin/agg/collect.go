@@ -1,6 +1,8 @@
 package agg
 
 import (
+	"slices"
+
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
@@ -112,34 +114,63 @@ type bag struct {
 	t      *types.Type
 	values *vector.Vector
 	n      int
-	rows   [][]int32
+	// The rows of a group form a linked list. last has its last one, and previous the one before each. Links count from
+	// 1, so that 0 is the end.
+	last, previous []int32
+	list           []int32 // returned by rows
 }
 
-func (b *bag) Grow(n int) { b.rows = grow(b.rows, n) }
+func (b *bag) Grow(n int) { b.last = grow(b.last, n) }
 
-func (b *bag) add(group int32, v *vector.Vector, row int) {
+// reserve makes room for more values.
+func (b *bag) reserve(more int) {
 	if b.values == nil {
-		b.values = vector.New(b.t, 64)
+		b.values = vector.New(b.t, max(64, more))
 	}
-	b.values.Grow(b.n + 1)
-	b.values.Set(b.n, v, row)
-	b.rows[group] = append(b.rows[group], int32(b.n))
+	b.values.Grow(b.n + more)
+	b.previous = grow(b.previous, b.n+more)
+}
+
+// link makes the next value the last of a group.
+func (b *bag) link(group int32) {
+	b.previous[b.n] = b.last[group]
 	b.n++
+	b.last[group] = int32(b.n)
+}
+
+// rows returns the positions in values of a group's rows. They are valid until the next call.
+func (b *bag) rows(group int) []int32 {
+	list := b.list[:0]
+	if len(b.last) == 1 {
+		return vector.Sequence(slices.Grow(list, b.n), b.n)
+	}
+	for link := b.last[group]; link > 0; link = b.previous[link-1] {
+		list = append(list, link-1)
+	}
+	slices.Reverse(list)
+	b.list = list
+	return list
 }
 
 func (b *bag) merge(o *bag, from, to int) {
-	for _, r := range o.rows[from] {
-		b.add(int32(to), o.values, int(r))
+	rows := o.rows(from)
+	if len(rows) == 0 {
+		return
+	}
+	b.reserve(len(rows))
+	b.values.Gather(b.n, o.values, rows)
+	for range rows {
+		b.link(int32(to))
 	}
 }
 
-// tooLong reports whether the values of a group are too many bytes for one array.
-func (b *bag) tooLong(group int) bool {
-	if b.values == nil || b.t.Phys != types.Bytes || b.values.HeapBytes() <= mostBytes {
+// tooLong reports whether some values are too many bytes for one array.
+func (b *bag) tooLong(rows []int32) bool {
+	if b.t.Phys != types.Bytes || b.values.HeapBytes() <= mostBytes {
 		return false
 	}
 	n := 0
-	for _, r := range b.rows[group] {
+	for _, r := range rows {
 		n += b.values.Len(int(r))
 	}
 	return n > mostBytes
@@ -149,7 +180,7 @@ func (b *bag) tooLong(group int) bool {
 func (b *bag) Collected() int { return b.Size() }
 
 func (b *bag) Size() int {
-	n := 28*b.n + 24*len(b.rows)
+	n := 28*b.n + 24*len(b.last)
 	if b.values != nil {
 		n += b.values.HeapBytes()
 	}
@@ -163,8 +194,10 @@ type arrayAgg struct {
 }
 
 func (a *arrayAgg) Add(groups []int32, args []*vector.Vector, sel []int32) error {
-	for k, i := range sel {
-		a.add(groups[k], args[0], int(i))
+	a.reserve(len(sel))
+	a.values.Gather(a.n, args[0], sel)
+	for _, g := range groups[:len(sel)] {
+		a.link(g)
 	}
 	return nil
 }
@@ -175,16 +208,18 @@ func (a *arrayAgg) Merge(other function.Aggregator, from, to int) error {
 }
 
 func (a *arrayAgg) Result(first, n int, out *vector.Vector) error {
+	var buffer []byte
 	for i := range n {
-		rows := a.rows[first+i]
+		rows := a.rows(first + i)
 		if len(rows) == 0 {
 			out.SetNull(i)
 			continue
 		}
-		if a.tooLong(first + i) {
+		if a.tooLong(rows) {
 			return pgerr.Newf(pgerr.ProgramLimitExceeded, "array size exceeds the maximum allowed (%d)", mostBytes)
 		}
-		out.SetBytes(i, array.Append(nil, a.elem.OID, []array.Dim{{Length: int32(len(rows)), Lower: 1}}, a.values, rows))
+		buffer = array.Append(buffer[:0], a.elem.OID, []array.Dim{{Length: int32(len(rows)), Lower: 1}}, a.values, rows)
+		out.SetBytes(i, buffer)
 	}
 	return nil
 }

@@ -136,20 +136,22 @@ type percentiles struct {
 	state     []sample
 	values    *vector.Vector
 	n         int // of them
+	// wanted lists the ranks that each group needs, and places where in values those are that have come.
+	wanted []int64
+	places []int32
 }
 
 // sample is the rows kept of a group.
 type sample struct {
-	rows, seen int64 // that come, and that came
-	known      bool  // the fraction
-	ranks      []int64
-	places     []int32 // in values, of the ranks that came
+	rows, seen       int64 // that come, and that came
+	known            bool  // the fraction
+	first, next, end int   // its part of wanted, and the first rank in it that has not come
 }
 
 // place returns the index at which the row of a rank is stored.
-func (s *sample) place(rank int64) int {
-	k, _ := slices.BinarySearch(s.ranks, rank)
-	return int(s.places[k])
+func (a *percentiles) place(s *sample, rank int64) int {
+	k, _ := slices.BinarySearch(a.wanted[s.first:s.end], rank)
+	return int(a.places[s.first+k])
 }
 
 func (a *percentiles) Grow(n int) { a.state = grow(a.state, n) }
@@ -165,13 +167,14 @@ func (a *percentiles) Empty(group int32, direct []*vector.Vector) error {
 // Ranks implements function.Picker.
 func (a *percentiles) Ranks(group int32, direct []*vector.Vector) ([]int64, error) {
 	err := a.learn(int(group), direct[0], 0)
-	return a.state[group].ranks, err
+	s := &a.state[group]
+	return a.wanted[s.first:s.end], err
 }
 
 // Pick implements function.Picker.
 func (a *percentiles) Pick(group int32, values *vector.Vector) {
 	s := &a.state[group]
-	for i := range s.ranks {
+	for i := range s.end - s.first {
 		a.keep(s, values, i)
 	}
 }
@@ -188,7 +191,7 @@ func (a *percentiles) Add(groups []int32, args []*vector.Vector, sel []int32) er
 		if args[1].Null(int(i)) {
 			continue
 		}
-		if next := len(s.places); next < len(s.ranks) && s.ranks[next] == s.seen {
+		if s.next < s.end && a.wanted[s.next] == s.seen {
 			a.keep(s, args[1], int(i))
 		}
 		s.seen++
@@ -208,29 +211,28 @@ func (a *percentiles) learn(g int, v *vector.Vector, i int) error {
 	if v.Null(i) || s.rows == 0 {
 		return nil
 	}
-	list, err := a.list(g)
-	if err != nil {
-		return err
-	}
-	for k := range list.N {
-		if f := vector.Of[float64](list.Elems)[k]; !list.Elems.Null(k) && checkFraction(f) == nil {
+	s.first, s.next = len(a.wanted), len(a.wanted)
+	want := func(fractions *vector.Vector, k int) {
+		if f := vector.Of[float64](fractions)[k]; !fractions.Null(k) && checkFraction(f) == nil {
 			low, high, _ := a.ranks(s.rows, f)
-			s.ranks = append(s.ranks, low, high)
+			a.wanted = append(a.wanted, low, high)
 		}
 	}
-	slices.Sort(s.ranks)
-	s.ranks = slices.Compact(s.ranks)
-	return nil
-}
-
-// list is the fractions of a group: an array, or one.
-func (a *percentiles) list(g int) (*array.Array, error) {
 	if a.fractions.Phys() == types.Float64 {
-		one := vector.New(types.Float8, 1)
-		one.Set(0, a.fractions, g)
-		return &array.Array{Elems: one, N: 1}, nil
+		want(a.fractions, g)
+	} else {
+		list, err := array.Decode(a.fractions.Bytes(g), types.Float8)
+		if err != nil {
+			return err
+		}
+		for k := range list.N {
+			want(list.Elems, k)
+		}
 	}
-	return array.Decode(a.fractions.Bytes(g), types.Float8)
+	slices.Sort(a.wanted[s.first:])
+	s.end = s.first + len(slices.Compact(a.wanted[s.first:]))
+	a.wanted, a.places = a.wanted[:s.end], grow(a.places, s.end)
+	return nil
 }
 
 // keep keeps the value of a rank.
@@ -240,7 +242,8 @@ func (a *percentiles) keep(s *sample, v *vector.Vector, i int) {
 	}
 	a.values.Grow(a.n + 1)
 	a.values.Set(a.n, v, i)
-	s.places = append(s.places, int32(a.n))
+	a.places[s.next] = int32(a.n)
+	s.next++
 	a.n++
 }
 
@@ -263,15 +266,15 @@ func (a *percentiles) Result(first, n int, out *vector.Vector) error {
 			out.SetNull(i)
 			continue
 		}
-		list, err := a.list(g)
-		if err != nil {
-			return err
-		}
 		if a.fractions.Phys() == types.Float64 {
-			if err := a.pick(s, vector.Of[float64](list.Elems)[0], out, i); err != nil {
+			if err := a.pick(s, vector.Of[float64](a.fractions)[g], out, i); err != nil {
 				return err
 			}
 			continue
+		}
+		list, err := array.Decode(a.fractions.Bytes(g), types.Float8)
+		if err != nil {
+			return err
 		}
 		if s.rows == 0 {
 			out.SetNull(i)
@@ -302,10 +305,10 @@ func (a *percentiles) pick(s *sample, fraction float64, out *vector.Vector, at i
 	}
 	low, high, part := a.ranks(s.rows, fraction)
 	if low == high {
-		out.Set(at, a.values, s.place(low))
+		out.Set(at, a.values, a.place(s, low))
 		return nil
 	}
-	return a.between(a.values, s.place(low), s.place(high), part, out, at)
+	return a.between(a.values, a.place(s, low), a.place(s, high), part, out, at)
 }
 
 func (a *percentiles) Size() int {
