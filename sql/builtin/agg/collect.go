@@ -114,52 +114,57 @@ type bag struct {
 	t      *types.Type
 	values *vector.Vector
 	n      int
-	// The rows of a group form a linked list. last has its last one, and previous the one before each. Links count from
-	// 1, so that 0 is the end.
+	// The first rows, which came while there was only one group, are unlinked. The other rows of a group form a linked
+	// list: last has its last one, and previous the one before each. Links count those rows from 1, so that 0 is the end.
+	unlinked       int
 	last, previous []int32
 	list           []int32 // returned by rows
 }
 
 func (b *bag) Grow(n int) { b.last = grow(b.last, n) }
 
-// reserve makes room for more values.
-func (b *bag) reserve(more int) {
+// append copies some rows of v to the end of values. The caller must link them.
+func (b *bag) append(v *vector.Vector, rows []int32) {
 	if b.values == nil {
-		b.values = vector.New(b.t, max(64, more))
+		b.values = vector.New(b.t, max(64, len(rows)))
 	}
-	b.values.Grow(b.n + more)
-	b.previous = grow(b.previous, b.n+more)
+	b.values.Grow(b.n + len(rows))
+	b.values.Gather(b.n, v, rows)
+	if b.n += len(rows); len(b.last) == 1 {
+		b.unlinked = b.n
+	}
+	b.previous = grow(b.previous, b.n-b.unlinked)[:len(b.previous)]
 }
 
-// link makes the next value the last of a group.
+// link makes the next row the last of a group.
 func (b *bag) link(group int32) {
-	b.previous[b.n] = b.last[group]
-	b.n++
-	b.last[group] = int32(b.n)
+	b.previous = append(b.previous, b.last[group])
+	b.last[group] = int32(len(b.previous))
 }
 
 // rows returns the positions in values of a group's rows. They are valid until the next call.
 func (b *bag) rows(group int) []int32 {
 	list := b.list[:0]
-	if len(b.last) == 1 {
-		return vector.Sequence(slices.Grow(list, b.n), b.n)
+	if group == 0 {
+		list = slices.Grow(list, b.unlinked)
+		for row := range int32(b.unlinked) {
+			list = append(list, row)
+		}
 	}
+	start := len(list)
 	for link := b.last[group]; link > 0; link = b.previous[link-1] {
-		list = append(list, link-1)
+		list = append(list, int32(b.unlinked)+link-1)
 	}
-	slices.Reverse(list)
+	slices.Reverse(list[start:])
 	b.list = list
 	return list
 }
 
 func (b *bag) merge(o *bag, from, to int) {
-	rows := o.rows(from)
-	if len(rows) == 0 {
-		return
+	if rows := o.rows(from); len(rows) > 0 {
+		b.append(o.values, rows)
 	}
-	b.reserve(len(rows))
-	b.values.Gather(b.n, o.values, rows)
-	for range rows {
+	for b.unlinked+len(b.previous) < b.n {
 		b.link(int32(to))
 	}
 }
@@ -194,10 +199,10 @@ type arrayAgg struct {
 }
 
 func (a *arrayAgg) Add(groups []int32, args []*vector.Vector, sel []int32) error {
-	a.reserve(len(sel))
-	a.values.Gather(a.n, args[0], sel)
-	for _, g := range groups[:len(sel)] {
-		a.link(g)
+	if a.append(args[0], sel); a.unlinked < a.n {
+		for _, g := range groups[:len(sel)] {
+			a.link(g)
+		}
 	}
 	return nil
 }
