@@ -20,6 +20,14 @@ type frameBatch struct {
 
 func resized[T any](s []T, n int) []T { return slices.Grow(s[:0], n)[:n] }
 
+// fill sets all elements of s to value.
+func fill[T any](s []T, value T) {
+	s[0] = value
+	for n := 1; n < len(s); n *= 2 {
+		copy(s[n:], s[:n])
+	}
+}
+
 // resize prepares f for n rows, starting at row first.
 func (f *frameBatch) resize(first, n int) {
 	f.first, f.partition, f.peers, f.frame, f.group = first, resized(f.partition, n), resized(f.peers, n), resized(f.frame, n), resized(f.group, n)
@@ -28,7 +36,10 @@ func (f *frameBatch) resize(first, n int) {
 // fillRuns sets each element of runs to the run of rows that contains row first+k. A run begins at each row for which
 // starts is true. The first run begins at outer.from otherwise, and the last one ends at outer.to.
 func fillRuns(runs []span, first int, starts []bool, outer span) {
-	starts = starts[:len(runs)]
+	if starts = starts[:len(runs)]; !slices.Contains(starts, true) {
+		fill(runs, outer)
+		return
+	}
 	for k, start := range starts {
 		if start {
 			outer.from = first + k
@@ -44,6 +55,10 @@ func fillRuns(runs []span, first int, starts []bool, outer span) {
 
 // numberGroups fills f.group from the partitions and peers. previous is the group of the row before the first.
 func (f *frameBatch) numberGroups(previous int) {
+	if f.peers[len(f.peers)-1].from < f.first {
+		fill(f.group, previous)
+		return
+	}
 	for k, peers := range f.peers {
 		if row := f.first + k; f.partition[k].from == row {
 			previous = 0

@@ -75,9 +75,7 @@ func (v *vectorized) findFrames(n int) (rows int, err error) {
 	w, b := v.w, &v.w.batch
 	if v.kernels {
 		b.resize(w.done, n)
-		for k := range b.partition {
-			b.partition[k] = span{0, w.rows.Len()}
-		}
+		fill(b.partition, span{0, w.rows.Len()})
 	}
 	if !w.readsPeers && !w.readsFrame {
 		return n, nil
@@ -95,12 +93,12 @@ func (v *vectorized) findFrames(n int) (rows int, err error) {
 		if rows == 0 || frame != frames[len(frames)-1] {
 			frames = append(frames, frame)
 		}
-		for k := rows; k < end && v.kernels; k++ {
-			b.peers[k], b.frame[k], b.group[k] = span{f.Peer, f.PeerEnd}, frame, f.Group
+		if fill(positions[rows:end], int32(len(frames)-1)); v.kernels {
+			fill(b.peers[rows:end], span{f.Peer, f.PeerEnd})
+			fill(b.frame[rows:end], frame)
+			fill(b.group[rows:end], f.Group)
 		}
-		for ; rows < end; rows++ {
-			positions[rows] = int32(len(frames) - 1)
-		}
+		rows = end
 	}
 	v.frames, v.positions = frames, positions[:rows]
 	return rows, err
