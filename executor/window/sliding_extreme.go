@@ -10,11 +10,12 @@ import (
 )
 
 // slidingExtreme finds the row of the minimum or maximum of each frame with a monotonic queue. It copies no values, and
-// makes about two comparisons for each row. Like the aggregate, it prefers the first of equal values.
+// makes about two comparisons for each row. Like the aggregate, it prefers the last of equal values, except for character.
 type slidingExtreme struct {
 	env     *op.Env
 	compare kernel.Compare
 	sign    int  // -1 for min, 1 for max
+	margin  int  // the least order by which a later row beats an earlier one
 	moving  bool // the frame's start moves, so that a worse row can become the best
 	// queue lists the rows of the last frame that no later row of it beats. The first is the best.
 	queue []int32
@@ -39,6 +40,9 @@ func newSlidingExtreme(c *call) *slidingExtreme {
 	if c.node.Func.Name == "min" {
 		e.sign = -1
 	}
+	if t.Root() == types.BPChar {
+		e.margin = 1
+	}
 	return e
 }
 
@@ -61,7 +65,7 @@ func (e *slidingExtreme) pick(f *frameBatch, v *vector.Vector, rows []int32) err
 			if v.Null(row) {
 				continue
 			}
-			for len(queue) > 0 && e.compare(v, row, v, int(queue[len(queue)-1]))*e.sign > 0 {
+			for len(queue) > 0 && e.compare(v, row, v, int(queue[len(queue)-1]))*e.sign >= e.margin {
 				queue = queue[:len(queue)-1]
 			}
 			if e.moving || len(queue) == 0 {
