@@ -135,6 +135,9 @@ bench-orders: build ## joins of up to twelve skewed tables: the planner's order 
 bench-tenants: build ## 10,000 databases under 1 GB, beside PostgreSQL 18: start, idle CPU time, a cold query, the rate of 100 active ones
 	@bench/tenants.sh
 
+bench-frameworks: build ## migrations and schema dumps of Rails and Django, against PostgreSQL 18: CPU time (needs micromamba)
+	@bench/frameworks.sh
+
 bench-cluster: build ## three nodes against one: processor time of a commit over all of them, TPC-H shared among them, and pgbench while a fourth is filled
 	@bench/cluster.sh
 
