@@ -60,6 +60,9 @@ bench-tpch: build ## TPC-H (SF=1) against PostgreSQL 15 and Datapunk: equal answ
 bench-duckdb: build ## the same against DuckDB with two threads: ratios; SUITE=operators runs a query for each kind of operator
 	@bench/duckdb.sh
 
+bench-sweep: build ## every function, operator, cast, aggregate and window against DuckDB and PostgreSQL 15, worst first; ARGS='-brief -common -only REGEXP' for some
+	@bench/sweep.sh $(ARGS)
+
 bench-folder: build ## the schema, data and queries in FOLDER, such as TPC-DS, against DuckDB with two threads: ratios
 	@SUITE=folder bench/duckdb.sh
 
