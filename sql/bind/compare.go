@@ -616,7 +616,11 @@ func (b *Binder) rowSubquery(s *scope, op string, row *pg.RowExpr, n *pg.SubLink
 	for i, t := range visible {
 		right = append(right, &expr.Field{Typing: expr.Typing{T: t.Expr.Type(), M: t.Expr.Mod(), C: t.Expr.Collation()}, Arg: sub, Index: i, Name: t.Name})
 	}
-	return b.rowCompare(s, op, fields, right, location)
+	e, err := b.rowCompare(s, op, fields, right, location)
+	if err == nil && len(fields) > 1 && logical.EffectsPerRow(sub) != 0 { // the planner must not take the comparisons apart
+		e = &expr.Cast{Typing: expr.Bool(), Arg: e, Method: expr.Relabel}
+	}
+	return e, err
 }
 
 // subquery binds a query within an expression of s.

@@ -328,7 +328,8 @@ type compiler struct {
 	value  *caseValue // the nearest CaseValue
 	// assigned are the subqueries of SET (a, b) = (SELECT …), for CompileRow.
 	assigned   map[*expr.Subquery]*assigned
-	subqueries []*subquery // all that were compiled
+	subqueries []*subquery              // all that were compiled
+	rows       map[*expr.Subquery]*held // the results of those that enclosing comparisons have run
 	// makesStrings is set once a step has been compiled that may return errBatchFull.
 	makesStrings bool
 }
@@ -371,6 +372,9 @@ func (c *compiler) compile(e expr.Expr) (step, error) {
 }
 
 func (c *compiler) step(e expr.Expr) (step, error) {
+	if sub := comparedSubquery(e); sub != nil && c.rows[sub] == nil {
+		return c.rowSubquery(e, sub)
+	}
 	switch n := e.(type) {
 	case *expr.Const:
 		return &constant{n.Value}, nil
@@ -443,6 +447,9 @@ func (c *compiler) step(e expr.Expr) (step, error) {
 	case *expr.XML:
 		return c.xml(n)
 	case *expr.Subquery:
+		if row := c.rows[n]; row != nil {
+			return row, nil
+		}
 		return c.subquery(n)
 	}
 	return nil, pgerr.Internal("cannot evaluate %T", e)

@@ -330,11 +330,13 @@ func TestLongValues(t *testing.T) {
 	s.want(t, s.connect(t), sql.String(), "200000")
 }
 
-// Each field of the row builds the subquery for itself.
+// A comparison builds its subquery once, unless the planner has made a condition of each field.
 func TestNestedRowSubqueries(t *testing.T) {
 	testsize.Nightly(t)
 	s := start(t)
-	sql := "SELECT " + strings.Repeat("(f, a) < (SELECT ", 18) + "f" + strings.Repeat(", 5)", 18) + " FROM (VALUES (true, 1), (true, 2)) t (f, a)"
+	const rows = " FROM (VALUES (true, 1), (true, 2)) t (f, a)"
+	s.want(t, s.connect(t), "SELECT count("+strings.Repeat("(f, a) < (SELECT ", 100)+"f"+strings.Repeat(", 5)", 100)+")"+rows, "2")
+	sql := "SELECT a" + rows + strings.Repeat(" WHERE (f, a) = (SELECT f, a", 18) + strings.Repeat(")", 18)
 	s.want(t, s.connect(t), "SET statement_timeout = 50; "+sql, "57014")
 	s.want(t, s.connect(t), sql, "53200")
 }
