@@ -558,7 +558,11 @@ func (x alterDDL) setIdentity(r *desc.Relation, a *logical.SetIdentity) error {
 		}); err != nil {
 			return err
 		}
-		return x.drops().removeObject(desc.ID{Class: desc.ClassRelation, OID: c.Sequence})
+		sequence := desc.ID{Class: desc.ClassRelation, OID: c.Sequence}
+		if err := x.drops().dropping().dropDependentsOf(&logical.Drop{Objects: []desc.ID{sequence}}, sequence); err != nil {
+			return err
+		}
+		return x.drops().removeObject(sequence)
 	}
 	if a.Def != nil || a.Restart != nil {
 		u := &logical.AlterSequence{Sequence: c.Sequence, Def: *x.Writer.Snapshot().Relation(c.Sequence).Sequence, Restart: a.Restart}

@@ -291,10 +291,7 @@ func (d *dropSet) visit(o dropTarget) error {
 	}
 	next := d.dependents(o.id, d.withImplicitTypes(o.id))
 	if r := d.x.Writer.Snapshot().Relation(o.id.OID); o.id.Class == desc.ClassRelation && r != nil && r.Index != nil && d.seen[desc.ID{Class: desc.ClassRelation, OID: r.Index.Table}] {
-		// Only what names the index in a constant does not also depend on its table.
-		next = slices.DeleteFunc(next, func(n dropTarget) bool {
-			return n.automatic || n.table != nil && slices.ContainsFunc(n.table.ForeignKeys, func(f desc.ForeignKey) bool { return f.Index == r.OID })
-		})
+		next = d.namingIndex(r)
 	}
 	if e, ok := d.x.object(o.id).(*desc.Extension); ok {
 		for _, id := range slices.Backward(e.Members) {
@@ -307,6 +304,11 @@ func (d *dropSet) visit(o dropTarget) error {
 		// newest first
 		slices.SortStableFunc(next, func(a, b dropTarget) int { return cmp.Compare(b.id.OID, a.id.OID) })
 		next = append(append(next, generatedFrom(r, o.id)...), d.exclusionsUsing(r, o.id)...)
+		for _, oid := range r.Indexes {
+			if i := d.x.Writer.Snapshot().Relation(oid); i != nil && indexMentions(i.Index, o.id.Sub) {
+				next = append(next, d.namingIndex(i)...)
+			}
+		}
 	}
 	for _, n := range next {
 		if err := d.visit(n); err != nil {
@@ -315,6 +317,15 @@ func (d *dropSet) visit(o dropTarget) error {
 	}
 	d.list = append(d.list, o)
 	return nil
+}
+
+// namingIndex returns what names an index in a constant. Its other dependents also depend on its table's columns.
+func (d *dropSet) namingIndex(index *desc.Relation) []dropTarget {
+	return slices.DeleteFunc(d.dependents(index.ID(), []desc.ID{index.ID()}), func(n dropTarget) bool {
+		return n.automatic || n.table != nil && slices.ContainsFunc(n.table.ForeignKeys, func(f desc.ForeignKey) bool {
+			return f.OID == n.id.OID && f.Index == index.OID
+		})
+	})
 }
 
 // referencingKeys returns the foreign keys that reference a column, except those that also have it as a referencing
