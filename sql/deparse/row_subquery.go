@@ -8,6 +8,9 @@ func (p *printer) rowSubquery(e expr.Expr) bool {
 	if p.subplan != nil {
 		return false
 	}
+	if c, ok := e.(*expr.Cast); ok && c.Method == expr.Relabel && !c.Explicit && c.T == c.Arg.Type() { // around a volatile subquery
+		e = c.Arg
+	}
 	var left, right []expr.Expr
 	op := ""
 	compare := func(list ...expr.Expr) bool {
