@@ -18,7 +18,8 @@ type Part struct {
 }
 
 const (
-	partPlain uint8 = iota
+	partPlain   uint8 = iota
+	partSeconds       // like partPlain, but a float is the sum of the whole seconds and their fraction
 	partNull
 	partInf
 	partNegInf
@@ -32,7 +33,7 @@ func (p Part) IsNull() bool { return p.kind == partNull }
 
 // Scaled is the value that extract returns as an integer, times ten to the power of -scale, if it is one.
 func (p Part) Scaled() (value int64, scale int, ok bool) {
-	return p.units, p.scale, p.kind == partPlain
+	return p.units, p.scale, p.kind == partPlain || p.kind == partSeconds
 }
 
 // Numeric is the value that extract returns.
@@ -67,18 +68,22 @@ func (p Part) Float() float64 {
 		return math.Inf(-1)
 	case partFarEpoch:
 		return (float64(p.units) + unixEpochSeconds*microsPerSecond) / microsPerSecond
+	case partSeconds:
+		if p.scale == 3 {
+			return float64(p.units/microsPerSecond*1000) + float64(p.units%microsPerSecond)/1000
+		}
+		return Seconds(p.units)
 	case partSum:
 		return float64(p.units)/1e6 + float64(p.add)
 	case partJulian:
 		return float64(p.add) + float64(p.units)/microsPerDay
 	}
-	switch p.scale {
-	case 3:
-		return float64(p.units) / 1000
-	case 6:
-		return float64(p.units) / 1000000
-	}
-	return float64(p.units)
+	return float64(p.units) / math.Pow10(p.scale)
+}
+
+// Seconds converts the microseconds of a minute as date_part does, which rounds twice.
+func Seconds(micros int64) float64 {
+	return float64(micros/microsPerSecond) + float64(micros%microsPerSecond)/microsPerSecond
 }
 
 func whole(v int) (Part, error) { return Part{units: int64(v)}, nil }
@@ -197,9 +202,9 @@ func clockPart(k kind, f *fields) (Part, bool) {
 	case kMicro:
 		return Part{units: us}, true
 	case kMilli:
-		return Part{units: us, scale: 3}, true
+		return Part{units: us, scale: 3, kind: partSeconds}, true
 	case kSecond:
-		return Part{units: us, scale: 6}, true
+		return Part{units: us, scale: 6, kind: partSeconds}, true
 	case kMinute:
 		return Part{units: int64(f.min)}, true
 	case kHour:
@@ -369,9 +374,9 @@ func ExtractInterval(name string, v Interval) (Part, error) {
 	case kMicro:
 		return Part{units: us}, nil
 	case kMilli:
-		return Part{units: us, scale: 3}, nil
+		return Part{units: us, scale: 3, kind: partSeconds}, nil
 	case kSecond:
-		return Part{units: us, scale: 6}, nil
+		return Part{units: us, scale: 6, kind: partSeconds}, nil
 	case kMinute:
 		return Part{units: int64(f.min)}, nil
 	case kHour:

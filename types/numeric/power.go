@@ -345,7 +345,7 @@ func Power(base, exp Decimal) (Decimal, error) {
 	}
 	if exp.isIntegral() {
 		if n, err := exp.Int64(); err == nil && n >= math.MinInt32 && n <= math.MaxInt32 {
-			return powerInt(base, int(n), max(minSigDigits, int(base.scale), int(exp.scale)))
+			return powerInt(base, int(n), max(minSigDigits, int(base.scale)))
 		}
 	}
 	if sb == 0 {
@@ -482,15 +482,18 @@ func powerInt(base Decimal, n, s int) (Decimal, error) {
 	return d.roundTo(s), err
 }
 
-// powerWeight estimates the decimal logarithm of |d|^n for a nonzero d.
+// powerWeight estimates the decimal logarithm of |d|^n. It is 0 if d is.
 func (d Decimal) powerWeight(n int) float64 {
+	if d.IsZero() {
+		return 0
+	}
 	w, v, g := d.topDigits(4)
 	return float64(n) * (math.Log10(float64(v)) + float64((w-g+1)*4))
 }
 
 // PowerSignificant is Power as of PostgreSQL 16: an integer exponent yields 16 significant digits instead of 16 decimal places.
 func PowerSignificant(base, exp Decimal) (Decimal, error) {
-	if base.IsFinite() && exp.IsFinite() && !base.IsZero() && exp.isIntegral() {
+	if base.IsFinite() && exp.IsFinite() && (!base.IsZero() || exp.Sign() >= 0) && exp.isIntegral() {
 		if n, err := exp.Int32(); err == nil {
 			scale := max(minSigDigits-int(base.powerWeight(int(n))), int(base.scale), int(exp.scale))
 			return powerInt(base, int(n), min(scale, maxDisplayScale))

@@ -32,7 +32,7 @@ func AppendDatum(dst []byte, v *Vector, i int) []byte {
 	case types.Float64:
 		return binary.LittleEndian.AppendUint64(dst, math.Float64bits(Of[float64](v)[i]))
 	case types.Numeric:
-		return Of[numeric.Decimal](v)[i].AppendStorage(dst)
+		return v.Number(i).AppendStorage(dst)
 	case types.Interval:
 		x := Of[datetime.Interval](v)[i]
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(x.Micros))

@@ -267,7 +267,7 @@ func (b *buckets) roundDown(times, out []int64, length uint64) {
 func extractField(b *buckets, times []int64, out *vector.Vector) bool {
 	switch b.unit {
 	case "second":
-		return putMicros(b.rows, out, func(i int32) int64 { return int64(b.local[i] % uint64(minute)) })
+		return putSeconds(b.rows, out, func(i int32) int64 { return int64(b.local[i] % uint64(minute)) })
 	case "minute", "hour", "day", "dow", "isodow", "doy", "week", "month", "quarter", "year", "isoyear":
 		if out.Phys() == types.Float64 {
 			return integerField(b, times, vector.Of[float64](out))

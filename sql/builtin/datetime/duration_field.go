@@ -6,6 +6,7 @@ import (
 
 	"datapunk/sql/function"
 	"datapunk/types"
+	"datapunk/types/datetime"
 	"datapunk/types/vector"
 )
 
@@ -57,9 +58,21 @@ func clockField(unit string, sel []int32, out *vector.Vector, micros func(row in
 	case "minute":
 		return putScaled(sel, out, 0, 1, func(i int32) int64 { return micros(i) / int64(minute) % 60 })
 	case "second":
-		return putMicros(sel, out, func(i int32) int64 { return micros(i) % int64(minute) })
+		return putSeconds(sel, out, func(i int32) int64 { return micros(i) % int64(minute) })
 	}
 	return false
+}
+
+// putSeconds writes the field of seconds, from the microseconds of the minute.
+func putSeconds(sel []int32, out *vector.Vector, micros func(row int32) int64) bool {
+	if out.Phys() != types.Float64 {
+		return putMicros(sel, out, micros)
+	}
+	r := vector.Of[float64](out)
+	for _, i := range sel {
+		r[i] = datetime.Seconds(micros(i))
+	}
+	return true
 }
 
 // putMicros writes microseconds as seconds.
