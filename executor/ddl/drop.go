@@ -323,7 +323,7 @@ func (d *dropSet) visit(o dropTarget) error {
 func (d *dropSet) namingIndex(index *desc.Relation) []dropTarget {
 	return slices.DeleteFunc(d.dependents(index.ID(), []desc.ID{index.ID()}), func(n dropTarget) bool {
 		return n.automatic || n.table != nil && slices.ContainsFunc(n.table.ForeignKeys, func(f desc.ForeignKey) bool {
-			return f.OID == n.id.OID && f.Index == index.OID
+			return f.OID == n.id.OID || f.Index == index.OID
 		})
 	})
 }
