@@ -192,6 +192,7 @@ func (k *valueBuffer) close() {
 type selector struct {
 	compare   func(a, b valueRef) int
 	interrupt func() error
+	random    rand.PCG
 }
 
 // arrange moves the values of some ascending ranks to where a sort would put them. first is the rank of the least value.
@@ -208,7 +209,7 @@ func (s *selector) arrange(refs []valueRef, ranks []int64, first int64) error {
 			return err
 		}
 	}
-	less, greater := s.partition(refs, refs[rand.IntN(len(refs))])
+	less, greater := s.partition(refs, refs[s.random.Uint64()%uint64(len(refs))])
 	below, _ := slices.BinarySearch(ranks, first+int64(less))
 	above, _ := slices.BinarySearch(ranks, first+int64(greater))
 	if err := s.arrange(refs[:less], ranks[:below], first); err != nil {

@@ -10,6 +10,7 @@ import (
 	"datapunk/planner/pass"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
+	"datapunk/sql/expr"
 	"datapunk/sql/sqltest"
 	"datapunk/types"
 )
@@ -39,9 +40,11 @@ func TestPasses(t *testing.T) {
 		"subplan-memoization": {"SELECT (SELECT max(s + u.b) FROM " + grouped + " g) FROM u", has(func(*plan.Memoize) bool { return true })},
 		"loop-invariants": {"WITH RECURSIVE r(n) AS (SELECT 1 UNION SELECT b FROM r JOIN t ON a = n) TABLE r",
 			has(func(n *plan.Join) bool { return n.ReuseHashTable })},
-		"window-join":        {"SELECT max(s) FROM (SELECT sum(b) OVER (PARTITION BY a) s FROM t) w", has(func(n *plan.Join) bool { return n.NullsEqual })},
-		"group-limit":        {"SELECT DISTINCT ON (a) * FROM t ORDER BY a, b", has(func(n *plan.Sort) bool { return n.GroupLimit != nil })},
-		"jsonb-paths":        {"SELECT j->'a'->>'b' FROM v", has(func(n *plan.Scan) bool { return len(n.Paths) == 1 && len(n.Out) == 1 })},
+		"window-join": {"SELECT max(s) FROM (SELECT sum(b) OVER (PARTITION BY a) s FROM t) w", has(func(n *plan.Join) bool { return n.NullsEqual })},
+		"group-limit": {"SELECT DISTINCT ON (a) * FROM t ORDER BY a, b", has(func(n *plan.Sort) bool { return n.GroupLimit != nil })},
+		"jsonb-paths": {"SELECT j->'a'->>'b' FROM v", has(func(n *plan.Scan) bool { return len(n.Paths) == 1 && len(n.Out) == 1 })},
+		"common-subexpressions": {"SELECT min(md5(a::text)), max(md5(a::text)) FROM t",
+			has(func(n *plan.Aggregate) bool { return expr.Is[*expr.Column](n.Calls[1].Args[0]) })},
 		"top-n":              {"SELECT * FROM t ORDER BY a LIMIT 3", has(func(n *plan.Scan) bool { return n.Cutoff != nil })},
 		"min-max":            {"SELECT min(a), max(b) FROM t", has(func(n *plan.Scan) bool { return n.MinMaxOnly })},
 		"reproducible-sums":  {"SELECT sum(a::float8) FROM t", has(func(n *plan.Aggregate) bool { return n.Reproducible })},

@@ -215,7 +215,7 @@ func (d Decimal) Exp() (Decimal, error) {
 // lnWeight estimates the decimal weight of ln(d) as PostgreSQL does.
 func (d Decimal) lnWeight() int {
 	if d.big == nil && d.scale < maxQuick { // most logarithms are far from a power of ten
-		switch ln := math.Abs(math.Log(d.nearest())); {
+		switch ln := math.Abs(fmath.Log(d.nearest())); {
 		case ln > 0.11 && ln < 9.9:
 			return 0
 		case ln > 10.1 && ln < 99:
