@@ -15,7 +15,7 @@ import (
 	"datapunk/types"
 )
 
-// TestUpgradeRepairsOldFaults gives a directory the faults that releases before 0.5 could leave, and makes it look old.
+// TestUpgradeRepairsOldFaults gives a directory the faults that earlier releases could leave, and makes it look old.
 func TestUpgradeRepairsOldFaults(t *testing.T) {
 	testsize.Slow(t)
 	ctx := t.Context()
@@ -50,7 +50,9 @@ func TestUpgradeRepairsOldFaults(t *testing.T) {
 		CREATE CAST (digit AS int) WITH FUNCTION number AS IMPLICIT; CREATE TABLE converted (a digit REFERENCES p);
 		CREATE TABLE computed (x float8, at timestamptz, a float8 GENERATED ALWAYS AS (0) STORED, b float8 GENERATED ALWAYS AS (x ^ 2) STORED);
 		CREATE TABLE zoned (x float8, at timestamptz, a timestamp GENERATED ALWAYS AS (NULL) STORED, b timestamp GENERATED ALWAYS AS (at AT TIME ZONE 'AAA3BBB') STORED);
-		INSERT INTO computed VALUES (3, now()); INSERT INTO zoned VALUES (3, now());
+		CREATE TABLE seconds (x float8, at time, a float8 GENERATED ALWAYS AS (NULL) STORED, b float8 GENERATED ALWAYS AS (date_part('second', at)) STORED);
+		CREATE TABLE raised (x int, y int, a numeric GENERATED ALWAYS AS (NULL) STORED, b numeric GENERATED ALWAYS AS (x::numeric ^ 2.0) STORED);
+		INSERT INTO computed VALUES (3, now()); INSERT INTO zoned VALUES (3, now()); INSERT INTO seconds VALUES (3, now()); INSERT INTO raised VALUES (3, 3);
 		SET session_replication_role = replica; INSERT INTO orphaned VALUES (9); INSERT INTO whole VALUES (9); INSERT INTO converted VALUES ('9')`))
 
 	oid := func(query string) (o uint32) { check(conn.QueryRow(ctx, query).Scan(&o)); return o }
@@ -66,7 +68,7 @@ func TestUpgradeRepairsOldFaults(t *testing.T) {
 		r.Columns[2].Default, r.Columns[3].Default = r.Columns[3].Default, r.Columns[2].Default
 	}
 	for name, change := range map[string]func(*desc.Relation){"detached": unguard, "orphaned": unguard, "computed": miscompute, "zoned": miscompute,
-		"attached": func(r *desc.Relation) { r.ForeignKeys[0].NotValid = true }} {
+		"seconds": miscompute, "raised": miscompute, "attached": func(r *desc.Relation) { r.ForeignKeys[0].NotValid = true }} {
 		r := w.Snapshot().Relation(types.OID(oid("SELECT '" + name + "'::regclass::oid"))).Clone()
 		change(r)
 		check(w.Put(ctx, r))
@@ -88,6 +90,7 @@ func TestUpgradeRepairsOldFaults(t *testing.T) {
 		invalid: "converted orphaned whole",
 		"SELECT count(*) FROM datapunk.health WHERE name = 'upgrade' AND detail LIKE '%now NOT VALID'": "3",
 		"SELECT c.a = 9 AND z.a IS NOT NULL FROM computed c, zoned z":                                  "true",
+		"SELECT s.a IS NOT NULL AND r.a = 9 FROM seconds s, raised r":                                  "true",
 	} {
 		if got := value(query); got != want {
 			t.Errorf("%s: got %q, want %q", query, got, want)

@@ -17,16 +17,22 @@ import (
 // Release 0.6 has changed case rules, character classes, and the hashes of arrays, rows and ranges. This file checks what earlier
 // releases have computed by them, except for the places of rows (partitions.go).
 
-// corrected has the functions whose results earlier releases had wrong: lgamma and power below 2.3e-308, and timezone in a POSIX zone
-// before 1970. powerOperator is the operator ^ of double precision.
-var corrected = []types.OID{6384, 232, 1346, 1368, 1159, 2069}
-
-const powerOperator = 965
+// The functions and operators whose results earlier releases had wrong.
+var (
+	corrected = []types.OID{
+		6384, 232, 1346, 1368, // lgamma and power of double precision, below 2.3e-308
+		1159, 2069, // timezone, in a POSIX zone before 1970
+		1172, 1273, 1385, 2021, // date_part, in the last digit of seconds
+		1738, 1739, 2169, // power of numerics, in its scale
+	}
+	correctedOperators = []types.OID{965, 1038} // ^
+)
 
 // mayHaveChanged reports whether a stored expression calls a corrected function, or reads a column that can contain text.
 func mayHaveChanged(c catalog.Snapshot, r *desc.Relation, stored string) bool {
 	for t := range token.All(stored) {
-		if (t.Kind == token.Call || t.Kind == token.SyntaxCall) && slices.Contains(corrected, t.Number) || t.Kind == token.Operator && t.Number == powerOperator {
+		if (t.Kind == token.Call || t.Kind == token.SyntaxCall) && slices.Contains(corrected, t.Number) ||
+			t.Kind == token.Operator && slices.Contains(correctedOperators, t.Number) {
 			return true
 		}
 	}
