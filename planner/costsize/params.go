@@ -103,15 +103,24 @@ func (es *Estimator) weighComparison(e expr.Expr) bool {
 	if cast, ok := side.(*expr.Cast); ok && cast.Method == expr.Relabel {
 		side = cast.Arg
 	}
-	param, isParam := value.(*expr.Param)
-	column, isColumn := side.(*expr.Column)
-	if !isParam || !isColumn {
+	column, ok := side.(*expr.Column)
+	if !ok {
 		return false
 	}
 	k := es.Columns[column.ID]
 	table, ok := k.Of.(*logical.TableRef)
+	if !ok || k.Number <= 0 {
+		return false
+	}
+	if cast, ok := value.(*expr.Cast); ok && table.Relation.OID < desc.FirstUser { // to oid; catalogs have no statistics of values
+		value = cast.Arg
+	}
+	param, ok := value.(*expr.Param)
+	if !ok {
+		return false
+	}
 	list, known := es.Result.Compared[param.N], es.Result.Weighed[param.N]
-	if !ok || k.Number <= 0 || known && list == nil {
+	if known && list == nil {
 		return false
 	}
 	if slices.ContainsFunc(list, func(c plan.Comparison) bool {

@@ -39,12 +39,17 @@ func TestAdaptiveParameterization(t *testing.T) {
 	servertest.Exec(t, plain, "SET datapunk.disabled_optimizations = 'auto-parameterization'",
 		"CREATE TABLE t (id int PRIMARY KEY, author int, name varchar(9))", "CREATE INDEX ON t (author)",
 		"INSERT INTO t SELECT g, g % 10, 'n' || g FROM generate_series(1, 1500) g", "ANALYZE t",
-		"CREATE TABLE log (n int, day date, tags text[])")
+		"CREATE TABLE log (n int, day date, tags text[])",
+		"DO $$ BEGIN FOR i IN 100..155 LOOP EXECUTE format('CREATE TABLE r%s (c%1$s int PRIMARY KEY)', i); END LOOP; END $$")
 	for _, text := range []string{
 		"SELECT id FROM t WHERE id >= %d ORDER BY id LIMIT 3",
 		"SELECT count(*) FROM t WHERE id BETWEEN %d AND %[1]d5",
 		"SELECT count(*) FROM t WHERE name < 'n%d'",
 		"SELECT name, abs(-%d) FROM t WHERE id = '%[1]d'::int",
+		"SELECT i.indexrelid::regclass FROM pg_class c JOIN pg_index i ON i.indrelid = c.oid WHERE c.relname = 'r%d' AND c.relkind = 'r'",
+		"SELECT attname FROM pg_attribute LEFT JOIN pg_type t ON t.oid = atttypid WHERE attrelid = 'r%d'::regclass AND attnum > 0 ORDER BY attnum",
+		"SELECT k.* FROM pg_constraint, unnest(conkey) WITH ORDINALITY k WHERE conname = 'r%d_pkey'",
+		"SELECT attname FROM pg_attribute WHERE attrelid = 1%d AND attnum IN (1, 2) ORDER BY attnum",
 		"INSERT INTO log VALUES (length(md5('%d')), '2%03[1]d-01-01'::date, ARRAY['a', '%[1]d']) RETURNING *",
 	} {
 		planned := 0

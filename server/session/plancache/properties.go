@@ -13,13 +13,19 @@ import (
 	"datapunk/sql/logical"
 )
 
-// StableEstimates reports whether a plan's estimates depend only on its predicates, and not on function calls or settings.
+// StableEstimates reports whether a plan's estimates depend only on its predicates, and not on the arguments of function
+// calls or on settings.
 func StableEstimates(p *plan.Plan) bool {
 	for _, n := range p.Trees() {
 		other := false
 		plan.Walk(n, func(n plan.Node) {
-			switch n.(type) {
-			case *plan.SystemScan, *plan.FunctionScan, *plan.FileScan, *plan.ForeignScan:
+			switch n := n.(type) {
+			case *plan.FunctionScan: // such as unnest(conkey)
+				other = other || slices.ContainsFunc(n.Calls, func(c logical.FunctionCall) bool {
+					call, ok := c.Expr.(*expr.Call)
+					return !ok || call.Func.Volatility != function.Immutable || !call.Func.IsBuiltin() || expr.Contains(call, expr.Is[*expr.Param])
+				})
+			case *plan.FileScan, *plan.ForeignScan:
 				other = true
 			}
 		})
