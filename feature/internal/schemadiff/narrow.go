@@ -49,7 +49,7 @@ func narrow(c *ext.DDLCommand, scope []desc.ID) (rest []desc.ID, omitted partSet
 		if id.Class != desc.ClassRelation || old == nil || now == nil || !now.IsTable() {
 			rest = append(rest, id)
 			continue
-		} else if !indirect[id] && switchesKeyTriggers(old, now) {
+		} else if !indirect[id] && hasSameDefinition(old, now) {
 			continue
 		}
 		rest = append(rest, id)
@@ -63,12 +63,12 @@ func narrow(c *ext.DDLCommand, scope []desc.ID) (rest []desc.ID, omitted partSet
 	return rest, omitted
 }
 
-// switchesKeyTriggers reports whether two versions of a table differ in nothing but the triggers of foreign keys, which no
-// definition shows.
-func switchesKeyTriggers(old, now *desc.Relation) bool {
-	switched := *old
-	switched.NoTriggers, switched.KeyTriggers = now.NoTriggers, now.KeyTriggers
-	return reflect.DeepEqual(&switched, now)
+// hasSameDefinition reports whether two versions of a table differ only in what its definition does not show: the triggers of foreign
+// keys, and the lists of its indexes and of the tables that refer to it.
+func hasSameDefinition(old, now *desc.Relation) bool {
+	changed := *old
+	changed.NoTriggers, changed.KeyTriggers, changed.Indexes, changed.References = now.NoTriggers, now.KeyTriggers, now.Indexes, now.References
+	return reflect.DeepEqual(&changed, now)
 }
 
 // independentParts iterates over the columns, constraints and policies of a table, each with a pointer to its descriptor, except
