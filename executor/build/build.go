@@ -156,6 +156,11 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 		if in, err = b.Build(inputs[0]); err != nil {
 			return nil, err
 		}
+		if j, ok := n.(*plan.Join); ok && b.Wrap == nil && b.Env.Uses(optimization.BatchedSets) { // a wrapper needs the right side's operator
+			if set := j.BatchedSet(); set != nil {
+				return flow.NewBatchedLateral(b.Env, j, set, in)
+			}
+		}
 		if len(inputs) > 1 {
 			if right, err = b.Build(inputs[1]); err != nil {
 				return nil, err
@@ -207,14 +212,7 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 		}
 		return flow.NewFilter(b.Env, n, in)
 	case *plan.Project:
-		if n.Sets {
-			return flow.NewProjectSet(b.Env, n, in)
-		}
-		p, err := flow.NewProject(b.Env, n, in)
-		if err != nil || !n.PartialDistinct {
-			return p, err
-		}
-		return setop.NewPartialDistinct(p, n.Out), nil
+		return b.project(n, in)
 	case *plan.Limit:
 		return flow.NewLimit(b.Env, n, in)
 	case *plan.Memoize:
@@ -265,6 +263,21 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 		return dml.NewMerge(b.Env, b.plan, n, in, b.Catalog)
 	}
 	return nil, pgerr.Internal("no operator for %T", n)
+}
+
+func (b *Builder) project(n *plan.Project, in op.Operator) (_ op.Operator, err error) {
+	var p *flow.Project
+	if !n.Sets {
+		p, err = flow.NewProject(b.Env, n, in)
+	} else if call := n.BatchedSet(); call != nil && b.Env.Uses(optimization.BatchedSets) {
+		p, err = flow.NewBatchedProjectSet(b.Env, n, call, in)
+	} else {
+		return flow.NewProjectSet(b.Env, n, in)
+	}
+	if err != nil || !n.PartialDistinct {
+		return p, err
+	}
+	return setop.NewPartialDistinct(p, n.Out), nil
 }
 
 func (b *Builder) all(nodes []plan.Node) (list []op.Operator, err error) {

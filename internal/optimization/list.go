@@ -98,6 +98,7 @@ const (
 	SortByReference
 	BatchedWindows
 	SlidingAggregates
+	BatchedSets
 
 	// Expressions.
 
@@ -244,6 +245,7 @@ var names = [count]string{
 	SortByReference:          "sort-by-reference",
 	BatchedWindows:           "batched-windows",
 	SlidingAggregates:        "sliding-aggregates",
+	BatchedSets:              "batched-sets",
 	ScalarEvaluation:         "scalar-evaluation",
 	UnboxedEvaluation:        "unboxed-evaluation",
 	InPlaceAssignment:        "in-place-assignment",

@@ -131,7 +131,7 @@ func (x *Context) markParallel(n plan.Node, serial bool) bool {
 		}
 		return parallel
 	case *plan.Project:
-		parallel := x.markParallel(n.Input, serial) && !n.Sets && ParallelSafe(n.Exprs)
+		parallel := x.markParallel(n.Input, serial) && ParallelSafe(n.Exprs) && (!n.Sets || parallelSet(n.BatchedSet()))
 		n.Parallel = parallel && slices.ContainsFunc(n.Exprs, func(e expr.Expr) bool { return expensiveCalls(e) > 0 })
 		return parallel
 	case *plan.Distinct:
@@ -329,6 +329,12 @@ func groupedKeyPrefix(n *plan.Aggregate, in plan.Node) int {
 	return 0
 }
 
+// parallelSet reports whether a call, which may be nil, is one of a set-returning function that needs no catalog for its types.
+func parallelSet(c *expr.Call) bool {
+	return c != nil && c.Func.ReturnsSet && c.Func.IsBuiltin() && (function.SelfContained(c.T) || len(c.Func.Results()) > 1) &&
+		!slices.ContainsFunc(c.Args, func(a expr.Expr) bool { return !function.SelfContained(a.Type()) })
+}
+
 // clonable reports whether each worker can run its own copy of the inner side of a nested loop.
 func clonable(n plan.Node) bool {
 	switch n := n.(type) {
@@ -337,6 +343,10 @@ func clonable(n plan.Node) bool {
 			return false
 		}
 	case *plan.Filter, *plan.Project:
+	case *plan.FunctionScan:
+		if call, _ := n.Calls[0].Expr.(*expr.Call); len(n.Calls) > 1 || !parallelSet(call) {
+			return false
+		}
 	case *plan.Join:
 		if n.Method != plan.NestLoop || !n.Rescans() {
 			return false

@@ -298,6 +298,15 @@ func NewConst(v *Vector, i int) *Vector {
 	return c
 }
 
+// InitConst is NewConst in the memory of v.
+func (v *Vector) InitConst(src *Vector, i int) {
+	if v.Init(src.Type, 1); v.phys == types.Numeric {
+		v.widen() // V4
+	}
+	v.Set(0, src, i)
+	v.Const = true
+}
+
 // Slice returns the rows [from, to) of a flat vector; from must be a multiple of 64. The result shares v's memory, and must not
 // be written or reset.
 func (v *Vector) Slice(from, to int) Vector {

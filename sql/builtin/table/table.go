@@ -29,17 +29,19 @@ func Table() function.Table {
 
 // elements gives an array's elements in row-major order.
 type elements struct {
-	typeOf func(types.OID) *types.Type
-	a      *array.Array
-	at     int
+	env *function.Env
+	a   array.Array
+	at  int
 }
 
 func unnest(c *function.Call, args []*vector.Vector) (function.Rows, error) {
-	a, err := array.Decode(args[0].Bytes(0), args[0].Type.Root().Elem)
-	if err != nil {
-		return nil, err
+	e, ok := c.State.(*elements) // the previous set of the call has ended
+	if !ok {
+		e = &elements{env: c.Env}
+		c.State = e
 	}
-	return &elements{a: a, typeOf: c.Env.Names.TypeByOID}, nil
+	e.at = 0
+	return e, e.a.Read(args[0].Bytes(0), args[0].Type.Root().Elem)
 }
 
 // isField reports whether the only result column is a field of the elements, not the elements themselves.
@@ -52,7 +54,7 @@ func (e *elements) Next(out []*vector.Vector, max int) (int, error) {
 	n := min(max, e.a.N-e.at)
 	if len(out) > 1 || len(out) == 1 && n > 0 && e.isField(out[0].Type) { // an array of composites gives columns
 		for k := range n {
-			if err := function.SpreadRow(out, k, e.a.Elems, e.at+k, e.typeOf); err != nil {
+			if err := function.SpreadRow(out, k, e.a.Elems, e.at+k, e.env.Names.TypeByOID); err != nil {
 				return k, err
 			}
 		}
