@@ -4,6 +4,7 @@ import (
 	"embed"
 	"strconv"
 	"strings"
+	"sync"
 
 	"datapunk/catalog/desc"
 	"datapunk/types"
@@ -36,13 +37,19 @@ var Kinds = map[types.OID]Kind{
 
 // Named finds the system's own object of such a kind, 0 if there is none.
 func Named(class types.OID, name string) types.OID {
-	for _, f := range factRows(Kinds[class].table) {
-		if f[1] == name {
-			return types.FactOID(f[0])
+	oids, ok := namedOIDs.Load(class)
+	if !ok {
+		byName := map[string]types.OID{}
+		for _, f := range factRows(Kinds[class].table) {
+			byName[f[1]] = types.FactOID(f[0])
 		}
+		oids, _ = namedOIDs.LoadOrStore(class, byName)
 	}
-	return 0
+	return oids.(map[string]types.OID)[name]
 }
+
+// namedOIDs has a map[string]types.OID for each class that Named was asked about.
+var namedOIDs sync.Map
 
 func fixed() []Table {
 	list := make([]Table, len(fixedNames))

@@ -10,12 +10,12 @@ import (
 )
 
 // slidingExtreme finds the row of the minimum or maximum of each frame with a monotonic queue. It copies no values, and
-// makes about two comparisons for each row. Like the aggregate, it prefers the last of equal values, except for character.
+// makes about two comparisons for each row.
 type slidingExtreme struct {
 	env     *op.Env
 	compare kernel.Compare
 	sign    int  // -1 for min, 1 for max
-	margin  int  // the least order by which a later row beats an earlier one
+	margin  int  // see function.Extreme
 	moving  bool // the frame's start moves, so that a worse row can become the best
 	// queue lists the rows of the last frame that no later row of it beats. The first is the best.
 	queue []int32
@@ -33,15 +33,14 @@ func newSlidingExtreme(c *call) *slidingExtreme {
 		return nil
 	}
 	state, err := a.fresh(0)
-	if s, ok := state.(function.Associative); err != nil || !ok || !s.Associative() { // comparing records can fail
+	extreme, ok := state.(function.Extreme)
+	if err != nil || !ok || !extreme.Associative() { // comparing records can fail
 		return nil
 	}
-	e := &slidingExtreme{env: c.w.env, sign: 1, moving: c.site.Moving, compare: kernel.Comparer(t, c.site.Env.OrderCollation(t.Root(), c.site.Collation))}
+	e := &slidingExtreme{env: c.w.env, sign: 1, margin: extreme.Margin(), moving: c.site.Moving,
+		compare: kernel.Comparer(t, c.site.Env.OrderCollation(t.Root(), c.site.Collation))}
 	if c.node.Func.Name == "min" {
 		e.sign = -1
-	}
-	if t.Root() == types.BPChar {
-		e.margin = 1
 	}
 	return e
 }

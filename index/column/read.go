@@ -8,6 +8,7 @@ import (
 	"datapunk/internal/threshold"
 	"datapunk/kv"
 	"datapunk/types"
+	"datapunk/types/datetime"
 	"datapunk/types/vector"
 )
 
@@ -203,13 +204,20 @@ func decode(out, dictionary []vector.View, codes []int32) {
 
 // datums reads values of any other layout.
 func (c *Column) datums(out *vector.Vector, at Place, sel []int32) error {
-	for _, i := range sel {
+	var ends [256]int64 // of the next rows, if they follow each other
+	dense, start, end := at.List == nil && vector.IsSequence(sel), 0, 0
+	for k, i := range sel {
 		p := at.of(i)
+		if dense && k%len(ends) > 0 {
+			start, end = end, min(max(int(ends[k%len(ends)]), end), len(c.bytes))
+		} else if start, end = piece(&c.packed, p, len(c.bytes)); dense {
+			read(&c.packed, p, ends[:min(len(ends), len(sel)-k)])
+		}
 		if c.nulls.Get(p) {
 			continue
-		}
-		start, end := piece(&c.packed, p, len(c.bytes))
-		if _, ok := out.DecodeDatum(int(i), c.bytes[start:end]); !ok {
+		} else if out.Phys() == types.Interval && end-start == 16 {
+			vector.Of[datetime.Interval](out)[i] = vector.DecodeInterval([16]byte(c.bytes[start:]))
+		} else if _, ok := out.DecodeDatum(int(i), c.bytes[start:end]); !ok {
 			return kv.ErrCorrupt
 		}
 	}

@@ -149,7 +149,9 @@ func (k Kind) ToUpper(r rune) rune {
 func (k Kind) Lower(s string) string {
 	for i := range len(s) {
 		if c := s[i]; c >= utf8.RuneSelf || c >= 'A' && c <= 'Z' {
-			if k == Libc {
+			if k != Turkic && !strings.ContainsFunc(s, func(r rune) bool { return r >= utf8.RuneSelf }) {
+				return strings.ToLower(s)
+			} else if k == Libc {
 				return strings.Map(ToLower, s)
 			}
 			return strings.Map(k.ToLower, s)

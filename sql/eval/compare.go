@@ -14,6 +14,7 @@ import (
 )
 
 type minMax struct {
+	batched   bool // batch-kernels is enabled
 	args      []step
 	less      kernel.Compare
 	classes   *ClassComparer // or nil
@@ -25,7 +26,7 @@ type minMax struct {
 }
 
 func newMinMax(n *expr.MinMax, env *function.Env, args []step) step {
-	s := &minMax{args: args, t: n.T, greater: n.Greatest, undecided: n.C == types.NoCollation}
+	s := &minMax{args: args, t: n.T, greater: n.Greatest, undecided: n.C == types.NoCollation, batched: env.Uses(optimization.BatchKernels)}
 	if n.Less == nil || n.Less.Classes == nil {
 		s.less = kernel.Comparer(n.T, env.OrderCollation(n.T, n.C))
 	} else {
@@ -64,12 +65,18 @@ func (s *minMax) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 // beaten returns the rows in which v replaces the result so far.
 func (s *minMax) beaten(v *vector.Vector, sel []int32) []int32 {
 	s.rows = slices.Grow(s.rows[:0], len(sel))[:len(sel)]
-	if len(sel) > 1 && s.classes == nil && (s.t.Category == 'N' || s.t.Category == 'D') {
+	if len(sel) > 1 && s.batched && s.classes == nil && (s.t.Category == 'N' || s.t.Category == 'D') {
 		switch v.Phys() {
 		case types.Int32:
-			return beatenIntegers[int32](s, v, sel)
+			return beatenIntegers(s, v, vector.Of[int32](v), vector.Of[int32](&s.out), sel)
 		case types.Int64:
-			return beatenIntegers[int64](s, v, sel)
+			return beatenIntegers(s, v, vector.Of[int64](v), vector.Of[int64](&s.out), sel)
+		case types.Numeric:
+			if best, scale, ok := s.out.Scaled(); ok {
+				if values := atScale(v, scale); values != nil {
+					return beatenIntegers(s, v, values, best, sel)
+				}
+			}
 		}
 	}
 	rows := s.rows[:0]
@@ -85,11 +92,30 @@ func (s *minMax) beaten(v *vector.Vector, sel []int32) []int32 {
 	return rows
 }
 
-func beatenIntegers[T int32 | int64](s *minMax, v *vector.Vector, sel []int32) []int32 {
-	values, mask, best, rows, n := vector.Of[T](v), v.Mask(), vector.Of[T](&s.out), s.rows, 0
+// atScale returns the values of a numeric vector as integers of a scale, or nil if it is not a constant or column that has them.
+func atScale(v *vector.Vector, scale int) []int64 {
+	if values, own, ok := v.Scaled(); ok && own == scale {
+		return values
+	} else if !v.Const {
+		return nil
+	}
+	number := v.Number(0)
+	rounded, err := number.Round(scale)
+	if value, own, ok := rounded.Scaled(); err == nil && ok && own == scale && rounded.Equal(number) {
+		return []int64{value}
+	}
+	return nil
+}
+
+// beatenIntegers is beaten for the values of v and of the result as integers.
+func beatenIntegers[T int32 | int64](s *minMax, v *vector.Vector, values, best []T, sel []int32) []int32 {
+	mask, rows, n := v.Mask(), s.rows, 0
 	for _, i := range sel { // without an unpredictable branch
-		beats := 0
-		if (values[int(i)&mask] > best[i]) == s.greater {
+		x, y, beats := values[int(i)&mask], best[i], 0
+		if s.greater {
+			x, y = y, x
+		}
+		if x < y {
 			beats = 1
 		}
 		rows[n] = i
@@ -320,7 +346,8 @@ func (s *anyAll) rows(b *vector.Batch, left, arrays *vector.Vector, sel []int32,
 				s.seek(left, int(sel[0]), s.items)
 				return result(&s.out, failed)
 			}
-			if s.equal != nil && (s.items.N >= leastHashed || len(sel) >= threshold.MinFusedRows && fewIntegers(s.items) != nil) && s.op.env.uses(optimization.HashedInList) {
+			if s.equal != nil && (s.items.N >= leastHashed || len(sel) >= threshold.MinFusedRows && (fewIntegers(s.items) != nil || fewTexts(s.items, s.under))) &&
+				s.op.env.uses(optimization.HashedInList) {
 				if s.among, err = newAmong(s.items, s.equal, s.under, s.op.env); err != nil {
 					return nil, err
 				}

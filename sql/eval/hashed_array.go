@@ -20,30 +20,22 @@ type among struct {
 	nulls    bool
 	equal    kernel.Compare
 	under    types.OID   // the collation by which values are equal
-	words    [][2]uint64 // the views of few short texts, or nil
-	integers []int64     // likewise
+	texts    bool        // see fewTexts
+	words    [][2]uint64 // the views of the short ones among those
+	long     []int       // the others, as indexes into items
+	integers []int64     // see fewIntegers
 }
 
 // maxScanned is the number of items up to which comparing with all of them is faster than hashing.
 const maxScanned = 12
 
-// inlineWords returns the views of some texts, if they are few and short, and equal only if their bytes are.
-func inlineWords(items *array.Array, collation types.OID) (words [][2]uint64) {
+// fewTexts reports whether the items are few texts without nulls, which are equal only if their bytes are.
+func fewTexts(items *array.Array, collation types.OID) bool {
 	v := items.Elems
-	if items.N > maxScanned || v.Phys() != types.Bytes || !kernel.Bytewise(v.Type, collation) || v.Nulls.Any() {
-		return nil
-	}
-	for _, view := range vector.Of[vector.View](v)[:items.N] {
-		if !view.Inline() {
-			return nil
-		}
-		head, tail := view.Words()
-		words = append(words, [2]uint64{head, tail})
-	}
-	return words
+	return items.N <= maxScanned && v.Phys() == types.Bytes && kernel.Bytewise(v.Type, collation) && !v.Nulls.Any()
 }
 
-// scan is look by words. It has no branch that depends on the values.
+// scan is look for few texts. For short ones it has no branch that depends on the values.
 func (s *anyAll) scan(left *vector.Vector, sel []int32) {
 	values, views := vector.Of[bool](&s.out), vector.Of[vector.View](left)
 	for _, i := range sel {
@@ -53,6 +45,14 @@ func (s *anyAll) scan(left *vector.Vector, sel []int32) {
 			difference = min(difference, (item[0]^head)|(item[1]^tail))
 		}
 		values[i] = (difference == 0) != s.all
+	}
+	for _, k := range s.among.long {
+		item := vector.Of[vector.View](s.among.items)[k]
+		for _, i := range sel {
+			if views[i].Len == item.Len && views[i].Prefix == item.Prefix && vector.Equal(left, int(i), s.among.items, k) {
+				values[i] = !s.all
+			}
+		}
 	}
 	s.out.Nulls.Or(left.Nulls)
 }
@@ -83,7 +83,15 @@ func scanIntegers[T int16 | int32 | int64](s *anyAll, left *vector.Vector, sel [
 }
 
 func newAmong(items *array.Array, equal kernel.Compare, collation types.OID, env *Env) (*among, error) {
-	a := &among{items: items.Elems, equal: equal, hash: make([]uint64, items.N), under: collation, words: inlineWords(items, collation), integers: fewIntegers(items)}
+	a := &among{items: items.Elems, equal: equal, hash: make([]uint64, items.N), under: collation, texts: fewTexts(items, collation), integers: fewIntegers(items)}
+	for k := 0; a.texts && k < items.N; k++ {
+		if view := &vector.Of[vector.View](a.items)[k]; view.Inline() {
+			head, tail := view.Words()
+			a.words = append(a.words, [2]uint64{head, tail})
+		} else {
+			a.long = append(a.long, k)
+		}
+	}
 	size := 2
 	for size < 2*items.N {
 		size *= 2
@@ -145,7 +153,7 @@ func (a *among) find(v *vector.Vector, i int, hash uint64) (at uint64, found boo
 
 // look sets each row's result by a lookup in the hash table, negated for <> ALL.
 func (s *anyAll) look(left *vector.Vector, sel []int32, rows int) {
-	if s.among.words != nil && !left.Const {
+	if s.among.texts && !left.Const {
 		s.scan(left, sel)
 		return
 	} else if s.among.integers != nil && !left.Const {

@@ -316,6 +316,13 @@ type Collector interface {
 // Associative is an Aggregator that may say that Merge is exact, provided that the rows of the merged group come after the others.
 type Associative interface{ Associative() bool }
 
+// Extreme is the Aggregator of min or max for a type whose equal values may look different.
+type Extreme interface {
+	Associative
+	// Margin is the least order by which a later value replaces an earlier one: 0 if the last of equal values is kept, else 1.
+	Margin() int
+}
+
 // Storable is an Orderless aggregator whose partial state can be stored as a row of values, and merged later. Incremental views
 // keep such states on disk, so their meaning must not change between releases.
 type Storable interface {

@@ -37,12 +37,18 @@ func argumentOf[T any](v *vector.Vector) argument[T] {
 	return argument[T]{values: vector.Of[T](v), mask: v.Mask()}
 }
 
-// at returns the value of row i. The cast is valid for both string and []byte, since a string header is a prefix of a slice
-// header.
+// at returns the value of row i. It is just small enough to be inlined, like set.
 func (a *argument[T]) at(i int) T {
 	if a.of == nil {
 		return a.values[i&a.mask]
 	}
+	return a.bytes(i)
+}
+
+// bytes is at for a string or []byte. The cast is valid for both, since a string header is a prefix of a slice header.
+//
+//go:noinline
+func (a *argument[T]) bytes(i int) T {
 	b := a.of.Bytes(i)
 	return *(*T)(unsafe.Pointer(&b))
 }
@@ -56,9 +62,12 @@ func (r *result[R]) set(i int, value R) {
 	if r.of == nil {
 		r.values[i] = value
 	} else {
-		r.of.SetString(i, *(*string)(unsafe.Pointer(&value)))
+		setBytes(r.of, i, *(*string)(unsafe.Pointer(&value)))
 	}
 }
+
+//go:noinline
+func setBytes(v *vector.Vector, i int, s string) { v.SetString(i, s) }
 
 // Map1 is a strict function of one argument that cannot fail.
 func Map1[A, R any](f func(A) R) Impl {
@@ -132,17 +141,30 @@ func Map0C[R any](f func(*Call) (R, error)) Impl {
 // Map1C is a strict function of one argument that sees its call.
 func Map1C[A, R any](f func(*Call, A) (R, error)) Impl {
 	return rowWise(func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-		a := argumentOf[A](args[0])
-		return each(sel, out, func(i int) (R, error) { return f(call, a.at(i)) })
+		a, r := argumentOf[A](args[0]), resultOf[R](out)
+		for _, i := range sel {
+			value, err := f(call, a.at(int(i)))
+			if err != nil {
+				return &vector.RowError{Row: int(i), Err: err}
+			}
+			r.set(int(i), value)
+		}
+		return nil
 	})
 }
 
 // Map2C is a strict function of two arguments that sees its call.
 func Map2C[A, B, R any](f func(*Call, A, B) (R, error)) Impl {
 	return rowWise(func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-		a := argumentOf[A](args[0])
-		b := argumentOf[B](args[1])
-		return each(sel, out, func(i int) (R, error) { return f(call, a.at(i), b.at(i)) })
+		a, b, r := argumentOf[A](args[0]), argumentOf[B](args[1]), resultOf[R](out)
+		for _, i := range sel {
+			value, err := f(call, a.at(int(i)), b.at(int(i)))
+			if err != nil {
+				return &vector.RowError{Row: int(i), Err: err}
+			}
+			r.set(int(i), value)
+		}
+		return nil
 	})
 }
 

@@ -113,8 +113,8 @@ func (t Timestamp) Sub(u Timestamp) (Interval, error) {
 	if !t.IsFinite() || !u.IsFinite() {
 		return InfiniteInterval(t.InfSign() - u.InfSign())
 	}
-	// the difference wraps around in PostgreSQL 15 too
-	return Interval{Micros: int64(t) - int64(u)}.JustifyHours()
+	micros := int64(t) - int64(u) // it wraps around in PostgreSQL 15 too
+	return Interval{Micros: micros % microsPerDay, Days: int32(micros / microsPerDay)}, nil
 }
 
 // Add returns v + w; 22008 out of range.

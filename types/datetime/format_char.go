@@ -2,8 +2,8 @@ package datetime
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
+	"sync"
 
 	"datapunk/internal/locale"
 	"datapunk/internal/pgerr"
@@ -18,47 +18,40 @@ type charInput struct {
 	names    *locale.Locale
 }
 
-// ToChar is to_char(timestamp, text); ok is false for SQL null. Errors: 22007.
-func ToChar(t Timestamp, format string, names *locale.Locale) (text string, ok bool, err error) {
-	if format == "" || !t.IsFinite() {
-		return "", false, nil
+// AppendTimestamp is to_char(timestamp, text), or to_char(timestamptz, text) with a zone. ok is false for SQL null. Errors: 22007.
+func (t *Template) AppendTimestamp(dst []byte, u Timestamp, z *Zone, names *locale.Locale) (text []byte, ok bool, err error) {
+	if t.text == "" || !u.IsFinite() {
+		return dst, false, nil
 	}
 	in := charInput{names: names}
-	t.split(&in.fields)
-	return in.render(format)
-}
-
-// ToCharTZ is to_char(timestamptz, text) in a zone; ok and err as ToChar.
-func ToCharTZ(t Timestamp, format string, z *Zone, names *locale.Locale) (text string, ok bool, err error) {
-	if format == "" || !t.IsFinite() {
-		return "", false, nil
+	if z == nil {
+		u.split(&in.fields)
+	} else {
+		u.splitIn(z, &in.fields)
+		in.east = -in.zone
 	}
-	in := charInput{names: names}
-	t.splitIn(z, &in.fields)
-	in.east = -in.zone
-	return in.render(format)
+	return in.render(dst, t.nodes)
 }
 
-// ToCharInterval is to_char(interval, text); ok and err as ToChar.
-func ToCharInterval(v Interval, format string) (text string, ok bool, err error) {
-	if format == "" || !v.IsFinite() {
-		return "", false, nil
+// AppendInterval is to_char(interval, text); ok and err as in AppendTimestamp.
+func (t *Template) AppendInterval(dst []byte, v Interval) (text []byte, ok bool, err error) {
+	if t.text == "" || !v.IsFinite() {
+		return dst, false, nil
 	}
 	f := v.split()
 	in := charInput{interval: true}
 	in.year, in.mon, in.day = int(f.year), int(f.mon), int(f.day)
 	in.hour, in.min, in.sec, in.micros = int(f.hour), f.min, f.sec, f.us
 	in.yday = (in.year*12+in.mon)*30 + in.day
-	return in.render(format)
+	return in.render(dst, t.nodes)
 }
 
-func (in *charInput) render(format string) (string, bool, error) {
+func (in *charInput) render(b []byte, nodes []node) ([]byte, bool, error) {
 	if !in.interval {
 		jd := julian(in.year, in.mon, in.day)
 		in.wday = weekday(jd)
 		in.yday = jd - julian(in.year, 1, 1) + 1
 	}
-	b, nodes := make([]byte, 0, 64), parseTemplate(format)
 	for i := range nodes {
 		n := &nodes[i]
 		if n.kind != nodeAction {
@@ -67,14 +60,14 @@ func (in *charInput) render(format string) (string, bool, error) {
 		}
 		s, number, err := in.action(n)
 		if err != nil {
-			return "", false, err
+			return b, false, err
 		}
 		if number && n.th {
 			s += numeric.Ordinal(s, n.thUpper)
 		}
 		b = append(b, s...)
 	}
-	return string(b), true, nil
+	return b, true, nil
 }
 
 // year as people write it.
@@ -289,12 +282,21 @@ func (in *charInput) action(n *node) (s string, number bool, err error) {
 
 // zeroed formats a number, padded with zeros to a width that includes its sign.
 func zeroed(v int64, width int) string {
-	const zeros, small = "00000000", "00010203040506070809"
-	if width == 2 && uint64(v) < 10 {
-		return small[2*v : 2*v+2]
-	} else if v < 0 || width > len(zeros) {
+	if uint64(v) > 9999 || width > 4 {
 		return fmt.Sprintf("%0*d", width, v)
 	}
-	s := strconv.FormatInt(v, 10)
-	return zeros[:max(width-len(s), 0)] + s
+	s := fourDigits()[4*v : 4*v+4]
+	for len(s) > max(width, 1) && s[0] == '0' {
+		s = s[1:]
+	}
+	return s
 }
+
+// fourDigits returns the numbers 0000 to 9999, so that printing one needs no allocation.
+var fourDigits = sync.OnceValue(func() string {
+	var all []byte
+	for v := range 10000 {
+		all = append(all, byte('0'+v/1000), byte('0'+v/100%10), byte('0'+v/10%10), byte('0'+v%10))
+	}
+	return string(all)
+})

@@ -104,12 +104,14 @@ func scanLong(s string) (int64, int) {
 	if i < len(s) && (s[i] == '+' || s[i] == '-') {
 		i++
 	}
-	digits := i
-	for i < len(s) && isDigit(s[i]) {
-		i++
+	digits, short := i, int64(0)
+	for ; i < len(s) && isDigit(s[i]); i++ {
+		short = 10*short + int64(s[i]-'0')
 	}
 	if i == digits {
 		return 0, 0
+	} else if start == digits && i-digits < 19 {
+		return short, i
 	}
 	v, err := strconv.ParseInt(s[start:i], 10, 64)
 	if err != nil {
@@ -575,8 +577,8 @@ func (t *templateReader) result(f *fields, typeName string) (zone string, err er
 }
 
 // ToDate is to_date(text, text). Errors: 22007, 22008.
-func ToDate(s, format string, style *Style) (Date, error) {
-	t := templateReader{in: s, nodes: parseTemplate(format), names: style.Names(), style: style}
+func ToDate(s string, format *Template, style *Style) (Date, error) {
+	t := templateReader{in: s, nodes: format.nodes, names: style.Names(), style: style}
 	if err := t.run(); err != nil {
 		return 0, err
 	}
@@ -594,8 +596,8 @@ func ToDate(s, format string, style *Style) (Date, error) {
 
 // ToTimestampTemplate is to_timestamp(text, text), in the session zone unless
 // the template reads one. Errors: 22007, 22008, 22009.
-func ToTimestampTemplate(s, format string, style *Style) (Timestamp, error) {
-	t := templateReader{in: s, nodes: parseTemplate(format), names: style.Names(), style: style}
+func ToTimestampTemplate(s string, format *Template, style *Style) (Timestamp, error) {
+	t := templateReader{in: s, nodes: format.nodes, names: style.Names(), style: style}
 	if err := t.run(); err != nil {
 		return 0, err
 	}

@@ -88,6 +88,20 @@ var patterns = func() map[byte][]*pattern {
 	return m
 }()
 
+// Template is a parsed format of to_char, to_date or to_timestamp.
+type Template struct {
+	text  string
+	nodes []node
+}
+
+// NewTemplate parses a format.
+func NewTemplate(format string) Template {
+	return Template{strings.Clone(format), parseTemplate(format)}
+}
+
+// String returns the format.
+func (t *Template) String() string { return t.text }
+
 // maxTemplates bounds the cache of parsed templates.
 const maxTemplates = 2000
 

@@ -196,18 +196,18 @@ func (s *session) evaluate(op string, a []string) string {
 		}
 		return s.ts(v.ToLocal(z))
 	case "char_ts":
-		v, ok, err := ToChar(pts(0), a[1], nil)
-		return nullable(v, ok, err)
+		v, ok, err := new(NewTemplate(a[1])).AppendTimestamp(nil, pts(0), nil, nil)
+		return nullable(string(v), ok, err)
 	case "char_tz":
-		v, ok, err := ToCharTZ(ptz(0), a[1], s.Zone, nil)
-		return nullable(v, ok, err)
+		v, ok, err := new(NewTemplate(a[1])).AppendTimestamp(nil, ptz(0), s.Zone, nil)
+		return nullable(string(v), ok, err)
 	case "char_iv":
-		v, ok, err := ToCharInterval(piv(0), a[1])
-		return nullable(v, ok, err)
+		v, ok, err := new(NewTemplate(a[1])).AppendInterval(nil, piv(0))
+		return nullable(string(v), ok, err)
 	case "to_date":
-		return s.date(ToDate(a[0], a[1], st))
+		return s.date(ToDate(a[0], new(NewTemplate(a[1])), st))
 	case "to_ts":
-		return s.tz(ToTimestampTemplate(a[0], a[1], st))
+		return s.tz(ToTimestampTemplate(a[0], new(NewTemplate(a[1])), st))
 	}
 	s.t.Fatalf("unknown op %s", op)
 	return ""

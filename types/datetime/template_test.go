@@ -6,11 +6,12 @@ func FuzzTemplate(f *testing.F) {
 	f.Add("2000-01-02 10:11", "YYYY-MM-DD HH24:MI")
 	f.Add("1,999 W5 -05", "Y,YYY \"W\"IW TZH")
 	f.Fuzz(func(t *testing.T, s, format string) {
-		ToDate(s, format, nil)
-		ToTimestampTemplate(s, format, nil)
-		ToChar(123456789012345, format, nil)
-		ToCharTZ(-63113904000000000, format, UTC, nil)
-		ToCharInterval(Interval{Micros: -1, Days: 5, Months: -13}, format)
+		template := NewTemplate(format)
+		ToDate(s, &template, nil)
+		ToTimestampTemplate(s, &template, nil)
+		template.AppendTimestamp(nil, 123456789012345, nil, nil)
+		template.AppendTimestamp(nil, -63113904000000000, UTC, nil)
+		template.AppendInterval(nil, Interval{Micros: -1, Days: 5, Months: -13})
 	})
 }
 

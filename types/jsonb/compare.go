@@ -18,10 +18,10 @@ func CompareUnder(collation uint32, a, b []byte) int {
 	if bytes.Equal(a, b) {
 		return 0
 	}
-	if emptyArray(a) && IsScalar(b) {
+	if IsScalar(b) && emptyArray(a) {
 		return -1
 	}
-	if emptyArray(b) && IsScalar(a) {
+	if IsScalar(a) && emptyArray(b) {
 		return 1
 	}
 	return compare(collation, a, b)

@@ -8,20 +8,41 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// Concat is a || b.
-func Concat(a, b []byte) []byte {
-	x, y := KindOf(a), KindOf(b)
-	if x == Object && y == Object {
-		return NewObject(append(Pairs(a), Pairs(b)...))
+// AppendConcat appends a || b.
+func AppendConcat(dst, a, b []byte) []byte {
+	x, y := open(a), open(b)
+	if !x.isObj || !y.isObj {
+		return appendArray(dst, appendElems(appendElems(make([][]byte, 0, fewKeys), a), b))
 	}
-	return NewArray(append(asElems(a), asElems(b)...))
+	pairs, k := make([]Pair, 0, fewKeys), 0
+	for i := range x.n {
+		key, order := x.key(i), -1
+		for ; k < y.n && order < 0; k++ {
+			if order = compareKeys(y.key(k), key); order > 0 {
+				break
+			}
+			pairs = append(pairs, Pair{y.key(k), y.value(k)})
+		}
+		if order != 0 {
+			pairs = append(pairs, Pair{key, x.value(i)})
+		}
+	}
+	for ; k < y.n; k++ {
+		pairs = append(pairs, Pair{y.key(k), y.value(k)})
+	}
+	return appendObject(dst, pairs)
 }
 
-func asElems(b []byte) [][]byte {
-	if KindOf(b) == Array {
-		return Elems(b)
+// appendElems appends the elements of an array, or any other value itself.
+func appendElems(list [][]byte, b []byte) [][]byte {
+	if KindOf(b) != Array {
+		return append(list, b)
 	}
-	return [][]byte{b}
+	c := open(b)
+	for i := range c.n {
+		list = append(list, c.value(i))
+	}
+	return list
 }
 
 // DeleteKeys is b - key for each of keys: pairs with the key, or string elements

@@ -252,13 +252,15 @@ func NewNumber(d numeric.Decimal) []byte {
 }
 
 // NewArray makes an array.
-func NewArray(elems [][]byte) []byte {
+func NewArray(elems [][]byte) []byte { return appendArray(nil, elems) }
+
+func appendArray(dst []byte, elems [][]byte) []byte {
 	size := 0
 	for _, e := range elems {
 		size += len(e)
 	}
 	tag, width := widthFor(size)
-	dst := make([]byte, 0, 6+len(elems)*width+size)
+	dst = slices.Grow(dst, 6+len(elems)*width+size)
 	dst = append(dst, byte(Array)|tag)
 	dst = binary.AppendUvarint(dst, uint64(len(elems)))
 	end := 0
@@ -288,13 +290,18 @@ func NewObject(pairs []Pair) []byte {
 		}
 		unique = append(unique, p)
 	}
+	return appendObject(nil, unique)
+}
+
+// appendObject encodes pairs that are sorted and unique.
+func appendObject(dst []byte, unique []Pair) []byte {
 	keys, values := 0, 0
 	for _, p := range unique {
 		keys += len(p.Key)
 		values += len(p.Value)
 	}
 	tag, width := widthFor(max(keys, values))
-	dst := make([]byte, 0, 6+2*len(unique)*width+keys+values)
+	dst = slices.Grow(dst, 6+2*len(unique)*width+keys+values)
 	dst = append(dst, byte(Object)|tag)
 	dst = binary.AppendUvarint(dst, uint64(len(unique)))
 	end := 0

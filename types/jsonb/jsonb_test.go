@@ -116,7 +116,7 @@ func FuzzParse(f *testing.F) {
 		Index(b, n)
 		At(b, []string{key, "0"})
 		StripNulls(b)
-		Concat(b, b)
+		AppendConcat(nil, b, b)
 		DeleteKeys(b, []string{key})
 		DeleteIndex(b, n)
 		for op := Replace; op <= Remove; op++ {

@@ -29,7 +29,7 @@ func fromEstimate(e crmath.Estimate, scale int) (Decimal, bool) {
 	return FromScaled(value, scale), ok
 }
 
-// fromModerateFloat is fromFloat by arithmetic, unless the float is very large or small, or near a tie.
+// fromModerateFloat is fromFloat by arithmetic, unless the float is very large or small.
 func fromModerateFloat(v float64, digits int) (Decimal, bool) {
 	_, exponent := math.Frexp(v)
 	scale := digits - 1 - int(math.Floor(float64(exponent-1)*(math.Ln2/math.Ln10))) // right, or one too high
@@ -38,13 +38,12 @@ func fromModerateFloat(v float64, digits int) (Decimal, bool) {
 	} else if math.Abs(v)*math.Pow10(scale) >= math.Pow10(digits) {
 		scale--
 	}
-	d, ok := fromEstimate(crmath.Exactly(v), scale)
-	value := int64(d.lo)
-	for ok && scale >= 4 && value%10000 == 0 {
-		value, scale = value/10000, scale-4
+	product := float64(v * math.Pow10(scale))
+	value := math.RoundToEven(product)
+	if math.Abs(product-value) == 0.5 { // only here can the product's error matter
+		if rest := math.FMA(v, math.Pow10(scale), -product); rest != 0 {
+			value = product + math.Copysign(0.5, rest)
+		}
 	}
-	for ok && scale > 0 && value%10 == 0 {
-		value, scale = value/10, scale-1
-	}
-	return FromScaled(value, scale), ok
+	return FromScaled(int64(value), scale).TrimScale(), true
 }

@@ -54,9 +54,11 @@ func TestFloatsWithoutText(t *testing.T) {
 	for range testsize.Rounds(200_000) {
 		d := randomShort(r)
 		v := d.approx()
-		switch r.IntN(4) {
+		switch r.IntN(5) {
 		case 0:
 			v = math.Ldexp(r.NormFloat64(), r.IntN(120)-60)
+		case 2: // often a tie
+			v = math.Ldexp(float64(r.Int64N(1<<r.IntN(53))), -r.IntN(8))
 		case 1: // around a power of ten
 			v = math.Pow10(r.IntN(30)-12) * (1 + math.Ldexp(r.NormFloat64(), -15-r.IntN(40)))
 		}

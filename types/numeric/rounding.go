@@ -122,7 +122,17 @@ func (d Decimal) TrimScale() Decimal {
 	if d.kind != kindFinite || d.scale == 0 {
 		return d
 	}
-	return d.cutTo(max(0, d.minScaleInternal()), 0)
+	value, scale, ok := d.Scaled()
+	if !ok {
+		return d.cutTo(max(0, d.minScaleInternal()), 0)
+	}
+	for scale >= 4 && value%10000 == 0 {
+		value, scale = value/10000, scale-4
+	}
+	for scale > 0 && value%10 == 0 {
+		value, scale = value/10, scale-1
+	}
+	return FromScaled(value, scale)
 }
 
 // ApplyTypmod rounds to numeric(precision, scale). 22003 "numeric field

@@ -1,6 +1,7 @@
 package vector
 
 import (
+	"iter"
 	"math/bits"
 	"slices"
 )
@@ -56,6 +57,19 @@ func (b Bitmap) Count(n int) (count int) {
 	return count
 }
 
+// Below iterates over the set bits among the first n.
+func (b Bitmap) Below(n int) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for w, word := range b {
+			for ; word != 0; word &= word - 1 {
+				if row := w<<6 + bits.TrailingZeros64(word); row >= n || !yield(row) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // Or adds the bits of c.
 func (b *Bitmap) Or(c Bitmap) {
 	for len(*b) < len(c) {
@@ -72,11 +86,8 @@ func (b Bitmap) Without(sel, out []int32) []int32 {
 	const sparse = 12 // with fewer bits than one in so many, copying the runs between them is faster
 	if IsSequence(sel) && b.Count(len(sel)) < len(sel)/sparse {
 		from := 0
-		for w, word := range b[:min(len(b), (len(sel)+63)/64)] {
-			for ; word != 0 && w<<6+bits.TrailingZeros64(word) < len(sel); word &= word - 1 {
-				row := w<<6 + bits.TrailingZeros64(word)
-				n, from = n+copy(out[n:], sel[from:row]), row+1
-			}
+		for row := range b.Below(len(sel)) {
+			n, from = n+copy(out[n:], sel[from:row]), row+1
 		}
 		return out[:n+copy(out[n:], sel[from:])]
 	}

@@ -73,8 +73,7 @@ func (v *Vector) DecodeDatum(i int, src []byte) (rest []byte, ok bool) {
 		}
 		Of[numeric.Decimal](v)[i], width = d, n
 	case types.Interval:
-		Of[datetime.Interval](v)[i] = datetime.Interval{Micros: int64(binary.LittleEndian.Uint64(src)),
-			Days: int32(binary.LittleEndian.Uint32(src[8:])), Months: int32(binary.LittleEndian.Uint32(src[12:]))}
+		Of[datetime.Interval](v)[i] = DecodeInterval([16]byte(src))
 	case types.TimeTZ:
 		Of[datetime.TimeTZ](v)[i] = datetime.TimeTZ{Micros: int64(binary.LittleEndian.Uint64(src)),
 			Zone: int32(binary.LittleEndian.Uint32(src[8:]))}
@@ -87,6 +86,12 @@ func (v *Vector) DecodeDatum(i int, src []byte) (rest []byte, ok bool) {
 		width = n + int(length)
 	}
 	return src[width:], true
+}
+
+// DecodeInterval reads the datum of an interval.
+func DecodeInterval(b [16]byte) datetime.Interval {
+	return datetime.Interval{Micros: int64(binary.LittleEndian.Uint64(b[:])),
+		Days: int32(binary.LittleEndian.Uint32(b[8:])), Months: int32(binary.LittleEndian.Uint32(b[12:]))}
 }
 
 // DatumLen returns the length of the datum at the start of src, or -1 if it is truncated.

@@ -71,11 +71,16 @@ type Reader struct {
 	tooLong func()
 	// ahead are tokens that were read to find phrases.
 	ahead []Token
+	// The first memory of the slices.
+	tokenRoom  [2][2]Token
+	lexemeRoom [2]Lexeme
 }
 
 // Read begins with a text. tooLong is told of tokens that have more than longest bytes, which are left out.
 func (a Analyzer) Read(text string, longest int, tooLong func()) *Reader {
-	return &Reader{config: a.Config, revised: a.Revised, text: NewTokenizer(text, a.Config.Ctype), longest: longest, tooLong: tooLong}
+	r := &Reader{config: a.Config, revised: a.Revised, text: NewTokenizer(text, a.Config.Ctype), longest: longest, tooLong: tooLong}
+	r.Tokens, r.ahead, r.Lexemes = r.tokenRoom[0][:0], r.tokenRoom[1][:0], r.lexemeRoom[:0]
+	return r
 }
 
 // Next goes on; it is false at the end of the text.

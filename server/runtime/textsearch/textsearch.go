@@ -39,7 +39,13 @@ var _ function.Search = Loader{}
 
 // Current is default_text_search_config.
 func (f Loader) Current() (types.OID, error) {
-	return introspect.New(f.env).RegIn("regconfig", setting.DefaultTextSearchConfig.In(f.env))
+	name := setting.DefaultTextSearchConfig.In(f.env)
+	if builtin, ok := strings.CutPrefix(name, "pg_catalog."); ok { // it is asked for each row
+		if oid := system.Named(desc.ClassTSConfig, builtin); oid != 0 {
+			return oid, nil
+		}
+	}
+	return introspect.New(f.env).RegIn("regconfig", name)
 }
 
 // The process-wide caches, by cacheKey. An entry is valid while its descriptors are unchanged.

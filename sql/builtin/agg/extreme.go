@@ -4,12 +4,15 @@ import (
 	"cmp"
 	"math"
 
+	"datapunk/internal/optimization"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/builtin/order"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/collate"
+	"datapunk/types/datetime"
 	"datapunk/types/kernel"
+	"datapunk/types/numeric"
 	"datapunk/types/record"
 	"datapunk/types/vector"
 )
@@ -95,7 +98,7 @@ func newExtreme(c *function.Call, want int) function.Aggregator {
 	}
 	return &extreme{same: t.Phys == types.Bool || t == types.Bytea || t == types.Text && !collate.Loose(uint32(c.Collation)),
 		total: true, want: want, keepsLast: t != types.BPChar, compare: kernel.Comparer(c.Args[0], c.Env.OrderCollation(t, c.Collation)),
-		undecided: c.Collation == types.NoCollation, best: vector.New(c.Args[0], 1), limit: firstLimit}
+		undecided: c.Collation == types.NoCollation, plain: !c.Env.Uses(optimization.BatchKernels), best: vector.New(c.Args[0], 1), limit: firstLimit}
 }
 
 // compareZeros has -0 before 0, so that the answer does not depend on which of them comes first.
@@ -118,7 +121,7 @@ type extremeOf[T int16 | int32 | int64 | uint64 | float32 | float64] struct {
 	rows    []int32 // scratch
 }
 
-// extremeValue returns the greatest of some integers if want is positive, and otherwise the least.
+// extremeValue returns the greatest of some numbers if want is positive, and otherwise the least. It returns NaN if one is.
 func extremeValue[T cmp.Ordered](values []T, sel []int32, want int) T {
 	best := values[sel[0]]
 	if want > 0 {
@@ -137,13 +140,15 @@ func (a *extremeOf[T]) Grow(n int) { a.best, a.some = grow(a.best, n), grow(a.so
 
 func (a *extremeOf[T]) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	values, nulls, mask := vector.Of[T](args[0]), args[0].Nulls, args[0].Mask()
-	if len(a.best) == 1 && !a.zeros && mask != 0 { // integers of one group
+	if len(a.best) == 1 && mask != 0 {
 		if len(nulls) > 0 {
 			a.rows = nulls.Without(sel, a.rows)
 			sel, nulls = a.rows, nil
 		}
 		if len(sel) > 0 {
-			values, sel = []T{extremeValue(values, sel, a.want)}, vector.Sequence(nil, 1)
+			if best := extremeValue(values, sel, a.want); !math.IsNaN(float64(best)) {
+				values, sel = []T{best}, vector.Sequence(nil, 1)
+			}
 		}
 	}
 	for k, i := range sel {
@@ -190,6 +195,7 @@ type extreme struct {
 	total        bool // compare cannot fail
 	keepsLast    bool // of equal values, as PostgreSQL does for all types but character
 	undecided    bool // there is no collation, so that a second value is an error
+	plain        bool // batch-kernels is disabled
 	want         int
 	compare      kernel.Compare
 	best         *vector.Vector
@@ -204,8 +210,15 @@ func (a *extreme) Orderless() bool { return a.same }
 
 // beats reports whether row i of v replaces the value of a group.
 func (a *extreme) beats(v *vector.Vector, i, group int) bool {
-	order := a.compare(v, i, a.best, group) * a.want
-	return order > 0 || order == 0 && a.keepsLast && !a.same
+	return a.compare(v, i, a.best, group)*a.want >= a.Margin()
+}
+
+// Margin implements function.Extreme.
+func (a *extreme) Margin() int {
+	if a.keepsLast && !a.same {
+		return 0
+	}
+	return 1
 }
 
 // Associative implements function.Associative: Add and Merge choose alike among equal values.
@@ -223,7 +236,15 @@ func (a *extreme) Grow(n int) {
 
 func (a *extreme) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	v := args[0]
-	sel, groups = a.candidates(groups, v, sel)
+	switch _, _, scaled := v.Scaled(); {
+	case a.plain:
+	case a.want != 0 && v.Phys() == types.Interval:
+		sel = addValues(a, groups, v, sel, datetime.Interval.Cmp)
+	case a.want != 0 && v.Phys() == types.Numeric && !scaled:
+		sel = addValues(a, groups, v, sel, numeric.Decimal.Cmp)
+	default:
+		sel, groups = a.candidates(groups, v, sel)
+	}
 	for k, i := range sel {
 		if v.Null(int(i)) {
 			continue
@@ -245,6 +266,18 @@ func (a *extreme) Add(groups []int32, args []*vector.Vector, sel []int32) error 
 		a.limit = max(firstLimit, 4*fresh.HeapBytes())
 	}
 	return a.err
+}
+
+// addValues is Add for a layout that has a Go type. It returns the rows that are left, which are none.
+func addValues[T comparable](a *extreme, groups []int32, v *vector.Vector, sel []int32, compare func(T, T) int) []int32 {
+	values, mask, best, margin := vector.Of[T](v), v.Mask(), vector.Of[T](a.best), a.Margin()
+	for k, i := range sel {
+		j, g := int(i)&mask, int(groups[k])
+		if !v.Nulls.Get(j) && (a.best.Nulls.Get(g) || values[j] != best[g] && compare(values[j], best[g])*a.want >= margin) {
+			a.best.Set(g, v, j)
+		}
+	}
+	return nil
 }
 
 // candidates leaves out rows that cannot replace the value of their group, where that is quick to see.

@@ -25,26 +25,22 @@ type boolean struct {
 
 func (a *boolean) Grow(n int) { a.n[0], a.n[1] = grow(a.n[0], n), grow(a.n[1], n) }
 
-func (a *boolean) count(v *vector.Vector, row, group int32, by int64) {
-	if v.Null(int(row)) {
-		return
+// count changes the counts of the rows' groups, without a branch that depends on the values.
+func (a *boolean) count(groups []int32, v *vector.Vector, sel []int32, by int64) {
+	values, mask := vector.Of[uint8](v), v.Mask()
+	for k, i := range sel {
+		j := int(i) & mask
+		a.n[values[j]&1][groups[k]] += by & int64(v.Nulls.Bit(j)-1)
 	}
-	which := 0
-	if loop.At[bool](v, int(row)) {
-		which = 1
-	}
-	a.n[which][group] += by
 }
 
 func (a *boolean) Add(groups []int32, args []*vector.Vector, sel []int32) error {
-	for k, i := range sel {
-		a.count(args[0], i, groups[k], 1)
-	}
+	a.count(groups, args[0], sel, 1)
 	return nil
 }
 
 func (a *boolean) Remove(group int32, args []*vector.Vector, row int32) error {
-	a.count(args[0], row, group, -1)
+	a.count([]int32{group}, args[0], []int32{row}, -1)
 	return nil
 }
 

@@ -37,9 +37,13 @@ func (a *sumInt[T]) Grow(n int) { a.sum, a.n = grow(a.sum, n), grow(a.n, n) }
 
 func (a *sumInt[T]) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	v, mask, nulls := vector.Of[T](args[0]), args[0].Mask(), args[0].Nulls
-	if len(nulls) == 0 && len(a.sum) == 1 {
+	if len(a.sum) == 1 && (len(nulls) == 0 || mask != 0 && vector.IsSequence(sel)) {
 		sum, _ := total(v, mask, sel)
-		a.sum[0], a.n[0] = a.sum[0]+sum, a.n[0]+int64(len(sel))
+		n := len(sel)
+		for row := range nulls.Below(n) {
+			sum, n = sum-int64(v[row]), n-1
+		}
+		a.sum[0], a.n[0] = a.sum[0]+sum, a.n[0]+int64(n)
 		return nil
 	}
 	if len(nulls) == 0 {

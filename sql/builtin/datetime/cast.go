@@ -2,10 +2,8 @@ package datetime
 
 import (
 	"datapunk/internal/pgerr"
-	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types/datetime"
-	"datapunk/types/vector"
 )
 
 func casts(t function.Table) {
@@ -43,44 +41,7 @@ func casts(t function.Table) {
 		}
 		return local.ToUTC(c.Env.Zone())
 	})
-	chars := func(f func(c *function.Call, args []*vector.Vector, i int) (string, bool, error)) function.Impl {
-		return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-			if err := loop.ReserveTemplate(args[1].Len(i)); err != nil {
-				return err
-			}
-			s, ok, err := f(c, args, i)
-			if err != nil {
-				return err
-			}
-			if !ok {
-				out.SetNull(i)
-				return nil
-			}
-			out.SetString(i, s)
-			return nil
-		})
-	}
-	t["timestamp_to_char"] = chars(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
-		return datetime.ToChar(loop.At[timestamp](args[0], i), args[1].String(i), style(c).Names())
-	})
-	t["timestamptz_to_char"] = chars(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
-		return datetime.ToCharTZ(loop.At[timestamp](args[0], i), args[1].String(i), c.Env.Zone(), style(c).Names())
-	})
-	t["interval_to_char"] = chars(func(_ *function.Call, args []*vector.Vector, i int) (string, bool, error) {
-		return datetime.ToCharInterval(loop.At[interval](args[0], i), args[1].String(i))
-	})
-	t["to_date"] = function.Map2C(func(c *function.Call, s, f string) (date, error) {
-		if err := loop.ReserveTemplate(len(f)); err != nil {
-			return 0, err
-		}
-		return datetime.ToDate(s, f, style(c))
-	})
-	t["to_timestamp"] = function.Map2C(func(c *function.Call, s, f string) (timestamp, error) {
-		if err := loop.ReserveTemplate(len(f)); err != nil {
-			return 0, err
-		}
-		return datetime.ToTimestampTemplate(s, f, style(c))
-	})
+	templates(t)
 	t["float8_timestamptz"] = function.Map1E(datetime.ToTimestamp)
 }
 

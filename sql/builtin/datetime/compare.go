@@ -99,7 +99,7 @@ func byDay(op loop.Op, other function.Impl) function.Impl {
 		if begun > 0 {
 			switch op {
 			case loop.EQ, loop.NE:
-				return other.Eval(c, args, sel, out)
+				day = math.MaxInt32 + 1 // which is no date
 			case loop.LT:
 				by = loop.LE
 			case loop.GE:
@@ -130,8 +130,8 @@ func comparisons(t function.Table) {
 		t[prefix+"_smaller"] = function.Map2(func(a, b int64) int64 { return min(a, b) })
 	}
 	spans, zoned := loop.Values(interval.Cmp), loop.Values(clockTZ.Cmp)
-	loop.All(t, "interval_", spans)
-	loop.All(t, "timetz_", zoned)
+	loop.AllValues(t, "interval_", interval.Cmp)
+	loop.AllValues(t, "timetz_", clockTZ.Cmp)
 	t["interval_cmp"], t["timetz_cmp"] = loop.Cmp(spans), loop.Cmp(zoned)
 	t["interval_larger"], t["interval_smaller"] = loop.Pick(true, spans), loop.Pick(false, spans)
 	t["timetz_larger"], t["timetz_smaller"] = loop.Pick(true, zoned), loop.Pick(false, zoned)

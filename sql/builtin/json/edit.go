@@ -49,7 +49,14 @@ func choose(yes bool, a, b jsonb.Op) jsonb.Op {
 }
 
 func edits(t function.Table) {
-	t["jsonb_concat"] = function.Map2(jsonb.Concat)
+	t["jsonb_concat"] = function.Impl{Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+		var buffer []byte
+		for _, i := range sel {
+			buffer = jsonb.AppendConcat(buffer[:0], args[0].Bytes(int(i)), args[1].Bytes(int(i)))
+			out.SetBytes(int(i), buffer)
+		}
+		return nil
+	}}
 	t["jsonb_delete"] = function.Map2E(func(b []byte, key string) ([]byte, error) { return jsonb.DeleteKeys(b, []string{key}) })
 	t["jsonb_delete_idx"] = function.Map2E(func(b []byte, n int32) ([]byte, error) { return jsonb.DeleteIndex(b, int(n)) })
 	t["jsonb_delete_array"] = function.Row(func(_ *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {

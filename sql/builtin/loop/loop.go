@@ -300,6 +300,21 @@ func BytesEqual(op Op) function.Impl {
 	}}
 }
 
+// AllValues is All for an order of a layout's Go type.
+func AllValues[T any](t function.Table, prefix string, compare func(a, b T) int) {
+	for op, suffix := range Suffixes {
+		holds := Op(op).outcomes()
+		t[prefix+suffix] = function.Impl{Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+			a, b, r := vector.Of[T](args[0]), vector.Of[T](args[1]), vector.Of[bool](out)
+			ma, mb := args[0].Mask(), args[1].Mask()
+			for _, i := range sel {
+				r[i] = holds[1+Sign(compare(a[int(i)&ma], b[int(i)&mb]))]
+			}
+			return nil
+		}}
+	}
+}
+
 // All adds the six operators of an order to a table, under prefix and the usual
 // suffixes.
 func All(t function.Table, prefix string, order Order) {

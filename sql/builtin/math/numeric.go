@@ -13,7 +13,7 @@ type decimal = numeric.Decimal
 
 func numerics(t function.Table) {
 	order := loop.Values(decimal.Cmp)
-	loop.All(t, "numeric_", order)
+	loop.AllValues(t, "numeric_", decimal.Cmp)
 	for op, name := range loop.Suffixes {
 		t["numeric_"+name] = tryScaled(compareScaled(loop.Op(op)), t["numeric_"+name])
 	}
@@ -44,11 +44,11 @@ func numerics(t function.Table) {
 	t["numeric_floor"] = function.Map1(decimal.Floor)
 	t["numeric_sign"] = function.Map1(decimal.Signum)
 	t["numeric_trim_scale"] = function.Map1(decimal.TrimScale)
-	t["numeric_round"] = function.Map2E(func(d decimal, n int32) (decimal, error) { return d.Round(int(n)) })
-	t["round(numeric)"] = function.Map1E(func(d decimal) (decimal, error) { return d.Round(0) })
+	t["numeric_round"] = rounding(func(d decimal, n int32) (decimal, error) { return d.Round(int(n)) })
+	t["round(numeric)"] = t["numeric_round"]
 	t["numeric_trunc"] = function.Map2(func(d decimal, n int32) decimal { return d.Trunc(int(n)) })
 	t["trunc(numeric)"] = function.Map1(func(d decimal) decimal { return d.Trunc(0) })
-	t["numeric"] = function.Map2E(func(d decimal, mod int32) (decimal, error) { return d.CoerceTypmod(mod) })
+	t["numeric"] = rounding(decimal.CoerceTypmod)
 	scale := func(f func(decimal) (int, bool)) function.Impl {
 		return function.Row(func(_ *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 			n, ok := f(loop.At[decimal](args[0], i))

@@ -102,17 +102,17 @@ func divideScaled(d direction) scaledKernel {
 }
 
 func modScaled(a, b numbers, sel []int32, out *vector.Vector) bool {
-	divisor, factor, limit, ok := constantDivisor(a, b)
+	scale, fa, fb, la, lb, ok := align(a, b)
 	if !ok {
 		return false
 	}
-	r := out.Scale(max(a.scale, b.scale))
+	r := out.Scale(scale)
 	for _, i := range sel {
-		x := a.values[i]
-		if r == nil || x > limit || x < -limit {
+		x, y := a.values[int(i)&a.mask], b.values[int(i)&b.mask]
+		if r == nil || y == 0 || x > la || x < -la || y > lb || y < -lb {
 			return false
 		}
-		r[i] = x * factor % divisor
+		r[i] = x * fa % (y * fb)
 	}
 	return true
 }

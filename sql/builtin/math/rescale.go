@@ -3,6 +3,8 @@ package math
 import (
 	"math"
 
+	"datapunk/internal/optimization"
+	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types/numeric"
 	"datapunk/types/vector"
@@ -21,14 +23,15 @@ func scaledFirst(t function.Table) {
 		"numeric_round": toScale(nearest), "round(numeric)": toScale(nearest),
 		"numeric_trunc": toScale(inward), "trunc(numeric)": toScale(inward),
 		"numeric_ceil": toScale(upward), "numeric_floor": toScale(downward),
-		"numeric": toModifier, "numeric_uminus": signed(-1, -1), "numeric_abs": signed(-1, 1), "numeric_uplus": signed(1, 1),
+		"numeric": toModifier, "numeric_uminus": signed(-1, -1), "numeric_abs": signed(-1, 1), "numeric_uplus": signed(1, 1), "numeric_sign": toSign,
 		"numeric_int2": toInteger[int16], "numeric_int4": toInteger[int32], "numeric_int8": toInteger[int64], "numeric_float8": toFloat8,
 	} {
 		impl := t[name]
 		slow := impl.Eval
 		impl.RowWise = false
 		impl.Eval = func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-			if values, scale, ok := args[0].Scaled(); ok && scale < len(factors) && (len(args) == 1 || args[1].Const) {
+			if values, scale, ok := args[0].Scaled(); ok && scale < len(factors) && (len(args) == 1 || args[1].Const) &&
+				c.Env.Uses(optimization.BatchKernels) {
 				var second int32
 				if len(args) > 1 {
 					second = vector.Of[int32](args[1])[0]
@@ -126,6 +129,38 @@ func signed(below, others int64) columnKernel {
 		}
 		return true
 	}
+}
+
+func toSign(in numbers, _ int32, sel []int32, out *vector.Vector) bool {
+	r := out.Scale(0)
+	if r == nil {
+		return false
+	}
+	for _, i := range sel {
+		r[i] = min(max(in.values[i], -1), 1)
+	}
+	return true
+}
+
+// rounding is the general kernel of a function that gives its results one scale. The column stays scaled while they fit.
+func rounding(round func(d decimal, second int32) (decimal, error)) function.Impl {
+	return function.Impl{CanRaise: true, Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+		var second int32
+		for _, i := range sel {
+			if len(args) > 1 {
+				second = loop.At[int32](args[1], int(i))
+			}
+			d, err := round(args[0].Number(int(i)), second)
+			if err != nil {
+				return loop.Fail(i, err)
+			} else if value, scale, ok := d.Scaled(); ok && len(sel) > 1 {
+				out.SetScaled(int(i), value, scale)
+			} else {
+				vector.Of[decimal](out)[i] = d
+			}
+		}
+		return nil
+	}}
 }
 
 func toInteger[T integer](in numbers, _ int32, sel []int32, out *vector.Vector) bool {

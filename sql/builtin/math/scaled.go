@@ -26,7 +26,7 @@ func tryScaled(fast scaledKernel, general function.Impl) function.Impl {
 	slow := general.Eval
 	general.RowWise = false
 	general.Eval = func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-		if len(sel) > 1 && (!args[0].Const || !args[1].Const) {
+		if len(sel) > 1 && (!args[0].Const || !args[1].Const) && c.Env.Uses(optimization.BatchKernels) {
 			a, first := operand(args[0])
 			b, second := operand(args[1])
 			if first && second && fast(a, b, sel, out) {

@@ -6,6 +6,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
+	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
@@ -40,7 +41,9 @@ func joinText(c *function.Call, sep []byte, args []*vector.Vector, i int, out *v
 			text = append(text, sep...)
 		}
 		first = false
-		if text, err = format.Text(text, c.Env.Format, v, row); err != nil {
+		if v.Type == types.Text && v.Len(row) < maxReusedBuffer {
+			text = append(text, v.Bytes(row)...)
+		} else if text, err = format.Text(text, c.Env.Format, v, row); err != nil {
 			return err
 		}
 	}

@@ -176,7 +176,7 @@ func likeKernel(negate, fold, bytewise bool) function.Impl {
 			}
 			c.State = last
 		}
-		p := &last.pattern
+		p, own := &last.pattern, pattern{}
 		if args[1].Const {
 			last.take(args[1].String(0), fold)
 			if !fold && p.first && len(p.parts) > 0 && !args[0].Const {
@@ -195,8 +195,11 @@ func likeKernel(negate, fold, bytewise bool) function.Impl {
 			}
 		}
 		for _, i := range sel {
-			if !args[1].Const {
+			if !args[1].Const && fold {
 				last.take(args[1].String(int(i)), fold)
+			} else if !args[1].Const { // taking it apart would cost more than it saves
+				p = &own
+				own.text = args[1].String(int(i))
 			}
 			s := args[0].String(int(i))
 			if fold {

@@ -1,8 +1,8 @@
 package text
 
 import (
+	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -11,30 +11,47 @@ import (
 	"datapunk/types/vector"
 )
 
-// split cuts a text for string_to_array; a null separator gives characters, an
-// empty one the whole.
-func split(s string, sep *vector.Vector, i int) []string {
+// split appends the pieces of a text for string_to_array; a null separator gives characters, an empty one the whole.
+func split(list []string, s string, sep *vector.Vector, i int) []string {
 	switch {
 	case s == "":
-		return nil
+		return list
 	case sep.Null(i):
-		parts := make([]string, 0, len(s))
-		for len(s) > 0 {
-			_, n := utf8.DecodeRuneInString(s)
-			parts, s = append(parts, s[:n]), s[n:]
-		}
-		return parts
+		return slices.AppendSeq(list, strings.SplitSeq(s, ""))
 	case sep.String(i) == "":
-		return []string{s}
+		return append(list, s)
 	}
-	return strings.Split(s, sep.String(i))
+	for piece := range strings.SplitSeq(s, sep.String(i)) {
+		list = append(list, piece)
+	}
+	return list
+}
+
+// splitBuffer is the memory for the pieces of one text.
+type splitBuffer struct {
+	list  []string
+	v     vector.Vector
+	array []byte
+}
+
+// splitBufferFor returns the call's splitBuffer, or a new one for a long text.
+func splitBufferFor(c *function.Call, length int) *splitBuffer {
+	const maxReused = 4 << 10
+	s, ok := c.State.(*splitBuffer)
+	if length > maxReused {
+		return new(splitBuffer)
+	} else if !ok {
+		s = new(splitBuffer)
+		c.State = s
+	}
+	return s
 }
 
 // rowsBetween is the number of pieces between checks for cancellation.
 const rowsBetween = 1 << 16
 
 // parts are the pieces as a vector, those equal to the third argument being null.
-func parts(c *function.Call, args []*vector.Vector, i int) (*vector.Vector, int, error) {
+func (s *splitBuffer) parts(c *function.Call, args []*vector.Vector, i int) (*vector.Vector, int, error) {
 	text := args[0].String(i)
 	pieces := 1
 	if args[1].Null(i) {
@@ -46,14 +63,16 @@ func parts(c *function.Call, args []*vector.Vector, i int) (*vector.Vector, int,
 	if err := c.Reserve(int64(pieces)*each + 2*int64(len(text))); err != nil {
 		return nil, 0, err
 	}
-	list, loose := split(text, args[1], i), collate.Loose(uint32(c.Collation))
+	s.list = split(slices.Grow(s.list[:0], pieces), text, args[1], i)
+	list, loose := s.list, collate.Loose(uint32(c.Collation))
 	if loose && text != "" && !args[1].Null(i) {
 		var err error
 		if list, err = collatedSplit(c, text, args[1].String(i)); err != nil {
 			return nil, 0, err
 		}
 	}
-	v := vector.New(types.Text, len(list))
+	v := &s.v
+	v.Init(types.Text, len(list))
 	for k, p := range list {
 		if k%rowsBetween == 0 {
 			if err := c.Env.Interrupt(); err != nil {
@@ -76,11 +95,13 @@ func splits(t function.Table) {
 			out.SetNull(i)
 			return nil
 		}
-		v, n, err := parts(c, args, i)
+		s := splitBufferFor(c, args[0].Len(i))
+		v, n, err := s.parts(c, args, i)
 		if err != nil {
 			return err
 		}
-		out.SetBytes(i, array.FromVector(types.OIDText, v, n))
+		s.array = array.Append(s.array[:0], types.OIDText, []array.Dim{{Length: int32(n), Lower: 1}}, v, vector.Sequence(nil, n))
+		out.SetBytes(i, s.array)
 		return nil
 	})
 	t["text_to_array"], t["text_to_array_null"] = toArray, toArray
@@ -88,7 +109,7 @@ func splits(t function.Table) {
 		if args[0].Null(0) {
 			return nil, nil
 		}
-		v, n, err := parts(c, args, 0)
+		v, n, err := splitBufferFor(c, args[0].Len(0)).parts(c, args, 0)
 		c.Taken.Release()
 		if err != nil {
 			return nil, err
