@@ -1,11 +1,13 @@
 package agg
 
 import (
+	"errors"
 	"slices"
 
 	"datapunk/executor/op"
 	"datapunk/internal/sliceutil"
 	"datapunk/kv"
+	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
 
@@ -19,24 +21,36 @@ type partialAggregate struct {
 	// return.
 	firstMorsel []int32
 	mergedAway  vector.Bitmap
+	// ordered lists the calls that have a state for each morsel (see partial_ordered.go), and statesSize is the total of those.
+	ordered    []int
+	statesSize int
 }
 
 // morselGroups is the range of groups, for each grouping set, that first appeared in one morsel.
 type morselGroups struct {
 	morsel   int
 	from, to []int32
+	states   []function.Aggregator // of the ordered calls
 }
 
 // aggregateParallel builds partial aggregates on workers and combines them, if that pays off. Groups keep the serial
 // order, that of first appearance.
 func (a *Aggregate) aggregateParallel() (done bool, err error) {
 	in, ok := a.in.(op.Splittable)
-	if !ok || !a.node.ParallelPartial || !a.env.RunsToCompletion || !a.orderless() || !a.worthParallel() {
+	if !ok || !a.node.ParallelPartial || !a.env.RunsToCompletion || !a.worthParallel() {
+		return false, nil
+	}
+	ordered, ok := a.orderedCalls()
+	if !ok {
 		return false, nil
 	}
 	parts, err := in.Split(op.SplitRequest{Cost: a.node.Est.SharedWork()})
 	if parts == nil || err != nil {
 		return false, err
+	}
+	if float64(len(ordered)*len(parts.Spans)*extremeBytes)*a.node.Est.Rows > float64(parts.Workers*maxMorselStates) {
+		parts.Release()
+		return false, a.restartInput()
 	}
 	var shares []*partialAggregate
 	defer func() {
@@ -56,7 +70,7 @@ func (a *Aggregate) aggregateParallel() (done bool, err error) {
 		if err != nil {
 			return nil, err
 		}
-		s := &partialAggregate{Aggregate: other, from: from}
+		s := &partialAggregate{Aggregate: other, from: from, ordered: ordered}
 		shares = append(shares, s)
 		err = other.begin()
 		for _, set := range other.sets {
@@ -64,22 +78,28 @@ func (a *Aggregate) aggregateParallel() (done bool, err error) {
 		}
 		return s, err
 	})
-	if err != nil {
+	if errors.Is(err, errStatesTooLarge) {
+		return false, a.restartInput()
+	} else if err != nil {
 		return false, err
 	}
-	if a.canSkipMerge(shares) {
+	if ordered == nil && a.canSkipMerge(shares) {
 		return true, a.mergeDuplicates(shares, len(parts.Spans))
 	}
 	// Equal keys can print differently, such as 1.0 and 1.00, and the result must show the one that came first in the
 	// input. Once workers have spilled, that is no longer known, so start over serially.
 	if slices.ContainsFunc(shares, (*partialAggregate).spilled) && slices.ContainsFunc(a.node.Keys, hasEqualVariants) {
-		a.in.Close()
-		return false, a.in.Open()
+		return false, a.restartInput()
 	}
 	if hired, err := a.finishSpilledPartials(shares); hired || err != nil {
 		return true, err
 	}
 	return true, a.mergePartials(shares, len(parts.Spans))
+}
+
+func (a *Aggregate) restartInput() error {
+	a.in.Close()
+	return a.in.Open()
 }
 
 func (s *partialAggregate) spilled() bool {
@@ -104,19 +124,8 @@ func (a *Aggregate) worthParallel() bool {
 	return a.simple() && (!slices.ContainsFunc(a.node.Keys, hasEqualVariants) || !a.memory.Full(int(groups), int64(min(a.expected(), 1<<60))))
 }
 
-// orderless reports whether all calls ignore the order of their input.
-func (a *Aggregate) orderless() bool {
-	for i, g := range a.sets[0].aggs {
-		held := a.sets[0].buffers[i]
-		if _, joins := held.(mergeableBuffer); !joins && (held != nil || !orderless(g) && !isCanonicalExtreme(a.node.Calls[i])) {
-			return false
-		}
-	}
-	return true
-}
-
 // Do implements op.Worker.
-func (s *partialAggregate) Do(number int, part kv.Span) error {
+func (s *partialAggregate) Do(number int, part kv.Span) (err error) {
 	p := morselGroups{morsel: number}
 	p.from = sliceutil.Map(s.sets, func(set *groupingSet) int32 { return int32(set.groups) })
 	s.from.StartMorsel(part)
@@ -124,8 +133,9 @@ func (s *partialAggregate) Do(number int, part kv.Span) error {
 		return err
 	}
 	p.to = sliceutil.Map(s.sets, func(set *groupingSet) int32 { return int32(set.groups) })
+	p.states, err = s.takeOrderedStates()
 	s.morselGroups = append(s.morselGroups, p)
-	return nil
+	return err
 }
 
 // Close implements op.Worker. It closes the worker's input, but keeps its groups for merging.
@@ -149,6 +159,9 @@ func (a *Aggregate) mergePartials(shares []*partialAggregate, parts int) error {
 			if err := a.merge(set, s.sets[k], p.from[k], p.to[k]); err != nil {
 				return err
 			}
+		}
+		if err := a.mergeOrderedStates(s, p); err != nil {
+			return err
 		}
 	}
 	for k, set := range a.sets {

@@ -150,7 +150,7 @@ const (
 
 // Parallelism.
 const (
-	ParallelCost             = normal*10_000 + small*11    // the least work of a morsel in µs, at the default of parallel_setup_cost
+	ParallelCost             = normal*2000 + small*11      // the least work of a morsel in µs, at the default of parallel_setup_cost
 	MorselBytes              = normal*(1<<20) + small*4093 // the size of a morsel on disk
 	MaterializedMorselRows   = normal*(8<<10) + small*7    // a morsel of rows in memory
 	GroupMorselRows          = normal*(16<<10) + small*13  // a morsel of an aggregation's groups
