@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	_ "embed"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -29,6 +30,8 @@ var (
 	queriesFile string
 	//go:embed common.txt
 	commonFile string
+	//go:embed exact.txt
+	exactFile string
 )
 
 // constants has a value of each type that schema.sql has.
@@ -102,6 +105,16 @@ func isCommon(name string) bool {
 	return slices.Contains(strings.Fields(names), name)
 }
 
+// hasExactDigits reports whether exact.txt lists a case.
+func hasExactDigits(label string) bool {
+	for line := range strings.Lines(exactFile) {
+		if !strings.HasPrefix(line, "#") && regexp.MustCompile(strings.TrimSpace(line)).MatchString(label) {
+			return true
+		}
+	}
+	return false
+}
+
 func (g *generator) addWritten() error {
 	for line := range strings.Lines(callsFile) {
 		head, calls, found := strings.Cut(strings.TrimSpace(line), ": ")
@@ -151,7 +164,11 @@ func (g *generator) addOperators() error {
 			continue
 		}
 		g.addExpression(s[0], s[1], "# "+s[0]+" "+constants[s[2]])
-		g.addExpression(s[0], s[1], "# "+s[0]+" "+s[2]+"_o")
+		other := s[2] + "_o"
+		if s[0] == "^" { // otherwise its results have hundreds of digits
+			other = s[2] + "_s"
+		}
+		g.addExpression(s[0], s[1], "# "+s[0]+" "+other)
 	}
 	return err
 }
@@ -177,7 +194,7 @@ func (g *generator) addExpression(name, typ, expression string) {
 	for i, c := range consumersOf(resultType) {
 		for _, encoding := range []string{"_f", "_d", "_r"} {
 			if encoding == "_f" || i == 0 && slices.Contains(g.columns, typ+encoding) {
-				g.add(name, c, ours, duck, typ, encoding, !strings.HasPrefix(resultType, "float"))
+				g.add(name, c, ours, duck, typ, encoding, !strings.HasPrefix(resultType, "float") && name != "gin_compare_jsonb") // only its sign counts
 				g.cases[len(g.cases)-1].further = i > 0 || encoding != "_f"
 			}
 		}
@@ -258,7 +275,7 @@ func (g *generator) addWindows() {
 	add := func(typ, call string, windows ...string) {
 		for _, window := range windows {
 			over := call + " OVER (" + window + ")"
-			g.add(call[:strings.Index(call, "(")], consumer{"window", "SELECT min(w) FROM (SELECT %s w FROM t ) w"}, over, over, typ, "_f", window != "" && typ != "float8")
+			g.add(call[:strings.Index(call, "(")], consumer{"window", "SELECT min(w) FROM (SELECT %s w FROM t ) w"}, over, over, typ, "_f", strings.Contains(window, "ORDER") && typ != "float8")
 		}
 	}
 	orders := []string{"", "ORDER BY id", "ORDER BY timestamp_o, id", "PARTITION BY few ORDER BY id", "PARTITION BY many ORDER BY id"}

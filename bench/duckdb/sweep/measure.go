@@ -74,7 +74,7 @@ func (e *engines) measure(ctx context.Context, c sweepCase) (r result, err error
 func (e *engines) measureVariant(ctx context.Context, v variant) (r result, err error) {
 	on := func(query, table string) string { return strings.ReplaceAll(query, " t ", " "+table+" ") }
 	table := "small"
-	_, probe, err := e.datapunk.fastest(ctx, on(v.query, table))
+	smallAnswer, probe, err := e.datapunk.fastest(ctx, on(v.query, table))
 	if err != nil {
 		return r, err
 	} else if float64(probe)*e.rows["t"]/e.rows[table] < float64(2*slowQuery) { // t is read in parallel
@@ -84,19 +84,27 @@ func (e *engines) measureVariant(ctx context.Context, v variant) (r result, err 
 		answer, took, err := on.fastest(ctx, query)
 		return answer, float64(took) / e.rows[table], err
 	}
-	var answer string
-	if answer, r.datapunk, err = perRow(e.datapunk, on(v.query, table)); err != nil {
-		return r, err
-	}
-	_, r.duck, _ = perRow(e.duck, on(v.duckQuery, table)) // an error says that it has no equal
-	if r.duck == 0 || r.datapunk > e.postgresScan {
-		var expected string
-		if expected, r.postgres, err = perRow(e.postgres, on(v.query, table)); err != nil && r.duck == 0 {
+	answer := smallAnswer
+	if r.datapunk = float64(probe) / e.rows[table]; table == "t" {
+		if answer, r.datapunk, err = perRow(e.datapunk, on(v.query, table)); err != nil {
 			return r, err
 		}
-		r.differs = err == nil && v.exact && answer != expected
 	}
-	return r, nil
+	_, r.duck, _ = perRow(e.duck, on(v.duckQuery, table)) // an error says that it has no equal
+	if r.duck != 0 && r.datapunk <= e.postgresScan {
+		return r, nil
+	}
+	// PostgreSQL reads t only if it might win there, where its parallel workers can double its speed.
+	expected, took, err := e.postgres.ask(ctx, on(v.query, "small"))
+	r.postgres, r.differs = float64(took)/e.rows["small"], v.exact && smallAnswer != expected
+	if err == nil && r.postgres < 3*r.datapunk {
+		expected, r.postgres, err = perRow(e.postgres, on(v.query, table))
+		r.differs = r.differs || v.exact && answer != expected
+	}
+	if err != nil && r.duck != 0 {
+		return result{datapunk: r.datapunk, duck: r.duck}, nil
+	}
+	return r, err
 }
 
 // fastest returns a query's answer, and the least time of two to four runs, of which the first may have to fill caches.

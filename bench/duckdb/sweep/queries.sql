@@ -60,5 +60,8 @@ SELECT sum(a + b + c) FROM (SELECT sum(numeric_f) FILTER (WHERE few = 1) a, sum(
 -- a share of the total
 SELECT max(share) FROM (SELECT float8_f / sum(float8_f) OVER (PARTITION BY few) AS share FROM t) s
 
+-- a lateral unnest
+SELECT count(part) FROM t , unnest(string_to_array(text_f, '@')) part
+
 -- unnest
 SELECT count(part) FROM (SELECT unnest(string_to_array(text_f, '@')) part FROM t) u
