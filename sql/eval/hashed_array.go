@@ -29,10 +29,10 @@ type among struct {
 // maxScanned is the number of items up to which comparing with all of them is faster than hashing.
 const maxScanned = 12
 
-// fewTexts reports whether the items are few texts without nulls, which are equal only if their bytes are.
+// fewTexts reports whether the items are a few texts without nulls, which are equal only if their bytes are.
 func fewTexts(items *array.Array, collation types.OID) bool {
 	v := items.Elems
-	return items.N <= maxScanned && v.Phys() == types.Bytes && kernel.Bytewise(v.Type, collation) && !v.Nulls.Any()
+	return items.N > 0 && items.N <= maxScanned && v.Phys() == types.Bytes && kernel.Bytewise(v.Type, collation) && !v.Nulls.Any()
 }
 
 // scan is look for few texts. For short ones it has no branch that depends on the values.
