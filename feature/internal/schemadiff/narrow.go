@@ -67,7 +67,10 @@ func narrow(c *ext.DDLCommand, scope []desc.ID) (rest []desc.ID, omitted partSet
 // keys, and the lists of its indexes and of the tables that refer to it.
 func hasSameDefinition(old, now *desc.Relation) bool {
 	changed := *old
-	changed.NoTriggers, changed.KeyTriggers, changed.Indexes, changed.References = now.NoTriggers, now.KeyTriggers, now.Indexes, now.References
+	changed.NoTriggers, changed.KeyTriggers = now.NoTriggers, now.KeyTriggers
+	if now.Bound == nil && now.Partition == nil { // the indexes and keys of partitions come and go with those of the parent
+		changed.Indexes, changed.References = now.Indexes, now.References
+	}
 	return reflect.DeepEqual(&changed, now)
 }
 

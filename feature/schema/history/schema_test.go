@@ -99,6 +99,12 @@ func TestUndoOfEachKind(t *testing.T) {
 	}
 }
 
+func TestUndoOfPartitionedIndex(t *testing.T) {
+	c := start(t)
+	c.Run("CREATE TABLE p (x int) PARTITION BY LIST (x); CREATE TABLE p1 PARTITION OF p DEFAULT; CREATE INDEX ON p (x)")
+	c.Want("SELECT undo FROM datapunk.ddl_history ORDER BY id DESC LIMIT 1", "DROP INDEX public.p_x_idx;")
+}
+
 func TestRules(t *testing.T) {
 	testsize.Slow(t)
 	c := start(t, "max_prepared_transactions=1")
