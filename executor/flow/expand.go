@@ -155,39 +155,58 @@ func (x *expand) step(results []*vector.Vector, room int) error {
 				return err
 			}
 		}
+		x.count = 0
+		if n, whole, err := x.set.AppendAt(int(row), results[0], at, room); err != nil {
+			return err
+		} else if whole {
+			x.added(results, n)
+			x.endSet(results)
+			return nil
+		}
 		if err := x.set.StartAt(int(row)); err != nil {
 			return err
 		}
-		x.running, x.count = true, 0
+		x.running = true
 	}
 	part, err := x.set.Fill(room)
 	if err != nil {
 		return err
-	}
-	if part.N == 0 {
-		if x.rest, x.running = x.rest[1:], false; x.outer && x.count == 0 {
-			for _, v := range results {
-				v.Grow(at + 1)
-				v.SetNull(at)
-			}
-			x.parents = append(x.parents, row)
-		}
+	} else if part.N == 0 {
+		x.endSet(results)
 		return nil
 	}
-	for k, v := range results {
-		if v.Grow(at + part.N); k < len(part.Cols) {
-			v.Gather(at, part.Cols[k], vector.Sequence(nil, part.N))
-			continue
-		}
-		for i := range part.N {
-			vector.Of[int64](v)[at+i] = x.count + int64(i) + 1
-		}
+	for k, v := range part.Cols {
+		results[k].Grow(at + part.N)
+		results[k].Gather(at, v, vector.Sequence(nil, part.N))
 	}
-	for range part.N {
-		x.parents = append(x.parents, row)
-	}
-	x.count += int64(part.N)
+	x.added(results, part.N)
 	return nil
+}
+
+// added records that the current set has got n more rows.
+func (x *expand) added(results []*vector.Vector, n int) {
+	if at, last := len(x.parents), results[len(results)-1]; x.ordinality {
+		last.Grow(at + n)
+		for i := range n {
+			vector.Of[int64](last)[at+i] = x.count + int64(i) + 1
+		}
+	}
+	for range n {
+		x.parents = append(x.parents, x.rest[0])
+	}
+	x.count += int64(n)
+}
+
+// endSet moves on to the next input row.
+func (x *expand) endSet(results []*vector.Vector) {
+	if at := len(x.parents); x.outer && x.count == 0 {
+		for _, v := range results {
+			v.Grow(at + 1)
+			v.SetNull(at)
+		}
+		x.parents = append(x.parents, x.rest[0])
+	}
+	x.rest, x.running = x.rest[1:], false
 }
 
 // Close closes the input.

@@ -1,6 +1,8 @@
 package scan
 
 import (
+	"slices"
+
 	"datapunk/executor/op"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/sliceutil"
@@ -154,6 +156,15 @@ func (s *SetCall) Evaluate(b *vector.Batch) (sel []int32, held, err error) {
 		}
 	}
 	return sel, held, nil
+}
+
+// AppendAt tries function.Impl.AppendSet for a row of the batch that Evaluate was given.
+func (s *SetCall) AppendAt(row int, out *vector.Vector, at, room int) (n int, ok bool, err error) {
+	appendSet := s.call.Func.Impl.AppendSet
+	if appendSet == nil || s.columns != 1 || slices.ContainsFunc(s.values, func(v *vector.Vector) bool { return v.Null(row) }) {
+		return 0, false, nil
+	}
+	return appendSet(s.values, row, out, at, room)
 }
 
 // StartAt is Start for a row of the batch that Evaluate was given.

@@ -158,6 +158,9 @@ type Impl struct {
 	Agg         NewAggregator
 	Window      NewWindower
 	NoLookahead bool // Window needs neither the rows after the frame nor the size of the partition
+	// AppendSet is an optional fast path of Set for one result column. It writes the whole set for a row of arguments, none of which is
+	// null, to out from row at on. It returns ok = false, and writes nothing, if it cannot or if there are more than room rows.
+	AppendSet func(args []*vector.Vector, row int, out *vector.Vector, at, room int) (n int, ok bool, err error)
 	// Bookend is 1 if Agg returns its first argument from a row with the greatest second one that is not null, and -1 for the least.
 	Bookend int8
 	// Monotonic says that, called with two arguments, it never returns less for a greater second one, and null only for null.

@@ -53,6 +53,8 @@ func TestBatchedSetsAgainstSingleRows(t *testing.T) {
 		"SELECT id, jsonb_each(doc) FROM t",
 		"SELECT id, string_to_table(s, ' ') FROM t LIMIT 5000",
 		"SELECT id, u.* FROM t, unnest(list) WITH ORDINALITY u (v, n) WHERE n <> few OR v IS NULL",
+		"SELECT id, u.* FROM t LEFT JOIN unnest(CASE WHEN few > 0 THEN array_fill(mixed, ARRAY[few - 1]) END) WITH ORDINALITY u ON true",
+		"SELECT id, u.*, unnest(ARRAY[ROW(s)]) FROM t, unnest(ARRAY[ROW(i)]) u (v int)",
 		"SELECT id, s, e.* FROM t LEFT JOIN jsonb_each_text(doc) WITH ORDINALITY e ON true",
 		"SELECT id, e FROM t LEFT JOIN jsonb_array_elements(doc -> 'list') e ON e <> '3'",
 		"SELECT id, k, n FROM t, jsonb_object_keys(doc) k, generate_series(1, length(k) - few) n",

@@ -184,29 +184,31 @@ func (a *Array) Read(b []byte, elem *types.Type) error {
 	}
 	a.Elems.Init(elem, n)
 	a.Dims, a.Elem, a.N = dims, oid, n
-	rest := b[6+8*len(dims):]
-	var nulls []byte
-	if b[1]&1 != 0 {
-		size := (n + 7) / 8
-		if len(rest) < size {
-			return corrupt()
-		}
-		nulls, rest = rest[:size], rest[size:]
+	return DecodeInto(a.Elems, 0, b)
+}
+
+// Len returns the number of elements of an encoded array.
+func Len(b []byte) int {
+	n, _, _, _ := parts(b)
+	return n
+}
+
+// DecodeInto writes the elements of an array to v from row at on. These rows must exist, and not be null.
+func DecodeInto(v *vector.Vector, at int, b []byte) error {
+	n, nulls, rest, ok := parts(b)
+	if ok && nulls == nil && at == 0 {
+		_, ok = v.DecodeDatums(n, rest)
+		n = 0
 	}
-	if nulls == nil {
-		if _, ok = a.Elems.DecodeDatums(n, rest); !ok {
-			return corrupt()
+	for i := 0; i < n && ok; i++ {
+		if nulls != nil && nulls[i/8]&(1<<(i%8)) != 0 {
+			v.SetNull(at + i)
+		} else {
+			rest, ok = v.DecodeDatum(at+i, rest)
 		}
-		return nil
 	}
-	for i := range n {
-		if nulls[i/8]&(1<<(i%8)) != 0 {
-			a.Elems.SetNull(i)
-			continue
-		}
-		if rest, ok = a.Elems.DecodeDatum(i, rest); !ok {
-			return corrupt()
-		}
+	if !ok {
+		return corrupt()
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ import (
 // Table lists the kernels.
 func Table() function.Table {
 	t := function.Table{
-		"array_unnest":              {Set: unnest},
+		"array_unnest":              {Set: unnest, AppendSet: appendElements},
 		"generate_subscripts":       {Set: subscripts},
 		"generate_subscripts_nodir": {Set: subscripts},
 		"pg_options_to_table":       {Set: options},
@@ -42,6 +42,15 @@ func unnest(c *function.Call, args []*vector.Vector) (function.Rows, error) {
 	}
 	e.at = 0
 	return e, e.a.Read(args[0].Bytes(0), args[0].Type.Root().Elem)
+}
+
+func appendElements(args []*vector.Vector, row int, out *vector.Vector, at, room int) (n int, ok bool, err error) {
+	b, elem := args[0].Bytes(row), args[0].Type.Root().Elem
+	if n = array.Len(b); uint(n) > uint(room) || elem == nil || elem.OID != out.Type.OID {
+		return 0, false, nil
+	}
+	out.Grow(at + n)
+	return n, true, array.DecodeInto(out, at, b)
 }
 
 // isField reports whether the only result column is a field of the elements, not the elements themselves.
