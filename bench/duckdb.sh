@@ -5,6 +5,8 @@
 # SUITE=generated has the SQL of BI tools and dbt (bench/generated) over ROWS (1000000).
 # SUITE=folder runs any other suite, such as TPC-DS: FOLDER has schema.sql, data/TABLE.tsv in COPY's text format, and queries/NAME.sql.
 # SF (1), RUNS (3), DATA and QUERIES as for bench-tpch.
+# CLIENTS=4 then runs all queries in so many sessions at once. MEMORY_MB=2048 repeats each query with that budget for both, and fails if the
+# node exceeds it. DuckDB then keeps its tables in a file.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . bench/servers.sh
@@ -49,7 +51,7 @@ else
   [ -e "$rows/region.tsv" ] || (cd bench/tpch && go run . -sf "${SF:-1}" "$rows" >/dev/null)
 fi
 (cd bench/duckdb && go build -o "$dir/duckdb" .)
-coproc duck { "$dir/duckdb" -schema "$schema" -rows "$rows" -derived "$derived"; }
+coproc duck { "$dir/duckdb" -schema "$schema" -rows "$rows" -derived "$derived" ${MEMORY_MB:+-database "$dir/duck.db"}; }
 # shellcheck disable=SC2154 # coproc sets it
 trap 'kill "$duck_PID" 2>/dev/null || true; stop' EXIT # which waits for all children
 read -r loaded <&"${duck[0]}"
@@ -61,24 +63,61 @@ for t in $tables; do sql 5492 -c "\\copy $t from '$rows/$t.tsv'"; done
 sql 5492 -c 'vacuum analyze' -c checkpoint
 for t in $kept; do sql 5492 -c "alter table $t set (datapunk.columnar = on)" -c "vacuum $t"; done
 echo "loaded in ms: DuckDB $loaded, Datapunk $((($(date +%s%N) - start) / 1000000))"
-printf '%-6s %10s %12s %8s\n' query 'DuckDB ms' 'Datapunk ms' ratio
-log=0 count=0 wrong=0
-for q in ${QUERIES:-$(basename -s .sql "$queries"/*.sql)}; do
-  file=$queries/$q.sql a= b=
-  for run in $(seq 0 "${RUNS:-3}"); do
-    echo "$file" >&"${duck[1]}"
-    read -r ms <&"${duck[0]}"
-    psql -X -At -v ON_ERROR_STOP=1 -h "$dir" -p 5492 -U postgres -c '\timing' -f "$file" >"$dir/answer"
-    [ "$run" = 0 ] || a="$a $ms" b="$b $(awk '/^Time:/ { print int($2 + 0.5) }' "$dir/answer")"
+duckdb() { echo "$1" >&"${duck[1]}" && read -r reply <&"${duck[0]}" && echo "$reply"; }
+middle() { tr ' ' '\n' <<<"$1" | sort -n | awk 'NF { x[++n] = $1 } END { print x[int((n + 1) / 2)] }'; }
+row() { printf '%-11s %10s %12s %7sx%s\n' "$1" "$2" "$3" "$(awk "BEGIN { printf \"%.2f\", ($2 + 0.5) / ($3 + 0.5) }")" "${4:+  DIFFERENT: $4}"; }
+read -rd '' -a names <<<"${QUERIES:-$(basename -s .sql "$queries"/*.sql)}" || true
+wrong=0
+
+# each_query PREFIX times the queries one by one, and compares their answers.
+each_query() {
+  local log=0 q file a b ms difference
+  for q in "${names[@]}"; do
+    file=$queries/$q.sql a='' b=''
+    for run in $(seq 0 "${RUNS:-3}"); do
+      ms=$(duckdb "$file")
+      psql -X -At -v ON_ERROR_STOP=1 -h "$dir" -p 5492 -U postgres -c '\timing' -f "$file" >"$dir/answer"
+      [ "$run" = 0 ] || a="$a $ms" b="$b $(awk '/^Time:/ { print int($2 + 0.5) }' "$dir/answer")"
+    done
+    sql 5492 --csv -t -P 'null=\N' -f "$file" >"$dir/answer"
+    difference=$(duckdb "$file"$'\t'"$dir/answer")
+    [ -z "$difference" ] || wrong=1
+    a=$(middle "$a") b=$(middle "$b")
+    row "$1$q" "$a" "$b" "$difference"
+    log=$(awk "BEGIN { print $log + log(($a + 0.5) / ($b + 0.5)) }")
   done
-  sql 5492 --csv -t -P 'null=\N' -f "$file" >"$dir/answer"
-  printf '%s\t%s\n' "$file" "$dir/answer" >&"${duck[1]}"
-  read -r difference <&"${duck[0]}"
-  [ -z "$difference" ] || wrong=1
-  a=$(tr ' ' '\n' <<<"$a" | sort -n | awk 'NF' | awk '{ x[NR] = $1 } END { print x[int((NR + 1) / 2)] }')
-  b=$(tr ' ' '\n' <<<"$b" | sort -n | awk 'NF' | awk '{ x[NR] = $1 } END { print x[int((NR + 1) / 2)] }')
-  printf '%-6s %10s %12s %7sx%s\n' "$q" "$a" "$b" "$(awk "BEGIN { printf \"%.2f\", ($a + 0.5) / ($b + 0.5) }")" "${difference:+  DIFFERENT: $difference}"
-  log=$(awk "BEGIN { print $log + log(($a + 0.5) / ($b + 0.5)) }") count=$((count + 1))
-done
-awk "BEGIN { printf \"geometric mean %.2fx\\n\", exp($log / $count) }"
+  awk "BEGIN { printf \"geometric mean %.2fx\\n\", exp($log / ${#names[@]}) }"
+}
+
+# all_at_once times CLIENTS sessions, each of which runs all queries and begins at another one.
+all_at_once() {
+  local client first q scripts=() sessions=() a began
+  for ((client = 0; client < CLIENTS; client++)); do
+    first=$((client * ${#names[@]} / CLIENTS)) scripts+=("$dir/client$client.sql")
+    for q in "${names[@]:first}" "${names[@]:0:first}"; do cat "$queries/$q.sql" && echo ';'; done >"${scripts[-1]}"
+  done
+  a=$(duckdb "${scripts[*]}") began=$(date +%s%N)
+  for q in "${scripts[@]}"; do sql 5492 -o /dev/null -f "$q" & sessions+=($!); done
+  for client in "${sessions[@]}"; do wait "$client"; done
+  row clients "$a" $((($(date +%s%N) - began) / 1000000))
+}
+
+within_budget() {
+  local peak
+  echo "SET memory_limit = '${MEMORY_MB}MiB'" >"$dir/limit.sql"
+  duckdb "$dir/limit.sql" >/dev/null
+  kill "$node" && while kill -0 "$node" 2>/dev/null; do sleep 0.1; done
+  options=(--memory "${MEMORY_MB}MB")
+  start_node "$dir/datapunk" dp 5492
+  node=$started
+  each_query budget-
+  peak=$(awk '/VmHWM/ { peak = $2 } /RssFile/ { print int((peak - $2) / 1024) }' "/proc/$node/status") # without the program's code
+  echo "peak anonymous MB: $peak of $MEMORY_MB"
+  [ "$peak" -le "$MEMORY_MB" ] || wrong=1
+}
+
+printf '%-11s %10s %12s %8s\n' query 'DuckDB ms' 'Datapunk ms' ratio
+each_query ''
+[ -z "${CLIENTS:-}" ] || all_at_once
+[ -z "${MEMORY_MB:-}" ] || within_budget
 exit $wrong

@@ -84,6 +84,10 @@ rows() {
   row 'spatial joins' PostGIS '^(nearest|within)'
   run tpch bench/duckdb.sh
   row 'TPC-H, scale 1' DuckDB '^q[0-9]'
+  run tpch10 SF=10 RUNS=1 CLIENTS=4 MEMORY_MB=2048 bench/duckdb.sh
+  row 'TPC-H, scale 10' DuckDB '^q[0-9]'
+  row 'TPC-H, scale 10, four clients' DuckDB '^clients '
+  row 'TPC-H, scale 10, in 2 GB' DuckDB ^budget-
   run events SUITE=events bench/duckdb.sh
   row '25 dashboard queries' DuckDB '^[0-9]'
   run generated SUITE=generated bench/duckdb.sh

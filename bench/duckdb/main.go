@@ -4,12 +4,14 @@
 //
 // loads the tables that the schema makes from DIR/TABLE.tsv, and says how many ms that took. For each file with a query that it reads
 // the name of, it prints how many ms the query took. So a script can ask both servers in turn. A tab and the name of a CSV file may
-// follow the name: then it prints how that answer differs from DuckDB's, or an empty line.
+// follow the name: then it prints how that answer differs from DuckDB's, or an empty line. Several names, separated by spaces,
+// are run at once, each by its own connection.
 package main
 
 import (
 	"bufio"
 	"database/sql"
+	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -17,6 +19,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	_ "github.com/duckdb/duckdb-go/v2"
@@ -70,15 +73,19 @@ func run(database, schema, rows, derived string, threads int) error {
 	files := bufio.NewScanner(os.Stdin)
 	for files.Scan() {
 		file, answer, compared := strings.Cut(files.Text(), "\t")
-		query, err := os.ReadFile(file)
-		if err != nil {
-			return err
+		var queries []string
+		for name := range strings.FieldsSeq(file) {
+			query, err := os.ReadFile(name)
+			if err != nil {
+				return err
+			}
+			queries = append(queries, string(query))
 		}
 		var reply any
 		if begun := time.Now(); compared {
-			reply, err = compare(db, string(query), answer)
+			reply, err = compare(db, queries[0], answer)
 		} else {
-			err = ask(db, string(query))
+			err = askAll(db, queries)
 			reply = time.Since(begun).Milliseconds()
 		}
 		if err != nil {
@@ -87,6 +94,17 @@ func run(database, schema, rows, derived string, threads int) error {
 		fmt.Println(reply)
 	}
 	return files.Err()
+}
+
+// askAll runs scripts concurrently.
+func askAll(db *sql.DB, scripts []string) error {
+	var clients sync.WaitGroup
+	errs := make([]error, len(scripts))
+	for i, script := range scripts {
+		clients.Go(func() { errs[i] = ask(db, script) })
+	}
+	clients.Wait()
+	return errors.Join(errs...)
 }
 
 // ask reads all rows of a query.
