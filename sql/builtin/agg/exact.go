@@ -113,11 +113,19 @@ func addInts[T int16 | int32 | int64](a *sumNumeric, groups []int32, values []T,
 // addStriped adds a batch of small values to few groups, or does nothing and returns false. Adding to one place again and again waits
 // for the previous store each time, so each group has four partial sums. Their low bits count the rows.
 func addStriped[T int16 | int32 | int64](a *sumNumeric, groups []int32, values []T, sel []int32) bool {
-	if len(a.short) > maxStripedGroups || len(sel) < 8*len(a.short) || len(sel) >= 1<<countBits {
+	const maxGroups, countBits, valueBits = 32, 12, 38
+	if len(a.short) > maxGroups || len(sel) < 8*len(a.short) || len(sel) >= 1<<countBits {
 		return false
 	}
-	var stripes [maxStripedGroups][4]int64
-	if !fillStripes(&stripes, groups, values, sel) {
+	var stripes [maxGroups][4]int64
+	var bits int64
+	groups = groups[:len(sel)]
+	for k, i := range sel {
+		x := int64(values[i])
+		stripes[groups[k]&(maxGroups-1)][k&3] += x<<countBits + 1
+		bits |= x + 1<<valueBits
+	}
+	if bits>>(valueBits+1) != 0 {
 		return false
 	}
 	for g, s := range stripes[:len(a.short)] {
@@ -126,33 +134,6 @@ func addStriped[T int16 | int32 | int64](a *sumNumeric, groups []int32, values [
 		}
 	}
 	return true
-}
-
-const maxStripedGroups, countBits, valueBits = 32, 12, 38
-
-// fillStripes is the loop of addStriped. It reports whether all values were small.
-//
-//go:noinline
-func fillStripes[T int16 | int32 | int64](stripes *[maxStripedGroups][4]int64, groups []int32, values []T, sel []int32) bool {
-	const mask, bias = maxStripedGroups - 1, 1 << valueBits
-	var bits int64
-	groups = groups[:len(sel)]
-	k := 0
-	for ; k+4 <= len(sel); k += 4 {
-		rows, of := (*[4]int32)(sel[k:]), (*[4]int32)(groups[k:])
-		w, x, y, z := int64(values[rows[0]]), int64(values[rows[1]]), int64(values[rows[2]]), int64(values[rows[3]])
-		stripes[of[0]&mask][0] += w<<countBits + 1
-		stripes[of[1]&mask][1] += x<<countBits + 1
-		stripes[of[2]&mask][2] += y<<countBits + 1
-		stripes[of[3]&mask][3] += z<<countBits + 1
-		bits |= (w + bias) | (x + bias) | (y + bias) | (z + bias)
-	}
-	for ; k < len(sel); k++ {
-		x := int64(values[sel[k]])
-		stripes[groups[k]&mask][0] += x<<countBits + 1
-		bits |= x + bias
-	}
-	return bits>>(valueBits+1) == 0
 }
 
 // addShort adds rows until one overflows, and returns their number. A loop without calls keeps its variables in registers.
