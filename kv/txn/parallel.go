@@ -14,6 +14,9 @@ func (v *view) Parts(span kv.Span, n int) ([]kv.Span, error) {
 	if n < 2 {
 		return nil, nil
 	}
+	if peers := v.t.db().peers.Load(); peers != nil && (*peers).Wanted(span) { // the search for its edges would fetch the files
+		return nil, nil
+	}
 	first, err := v.edge(span, false)
 	if err != nil || first == nil {
 		return nil, err
