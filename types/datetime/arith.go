@@ -278,8 +278,10 @@ func (v Interval) order() (days, micros int64) {
 
 // Cmp orders intervals by their length with months of 30 days.
 func (v Interval) Cmp(w Interval) int {
-	if v.Months == w.Months && v.Days == w.Days {
-		return cmp.Compare(v.Micros, w.Micros)
+	const fewDays, fewMicros = 1 << 24, 1 << 61 // within which their difference fits
+	days := (int64(v.Months)-int64(w.Months))*30 + int64(v.Days) - int64(w.Days)
+	if uint64(days+fewDays) < 2*fewDays && uint64(v.Micros+fewMicros)|uint64(w.Micros+fewMicros) < 2*fewMicros {
+		return cmp.Compare(days*microsPerDay+v.Micros, w.Micros)
 	}
 	d1, u1 := v.order()
 	d2, u2 := w.order()
