@@ -28,6 +28,9 @@ func newSlidingExtreme(c *call) *slidingExtreme {
 	if !ok || !c.w.env.Uses(optimization.SlidingAggregates) || c.site.Collation == types.NoCollation {
 		return nil
 	}
+	if node := c.w.node; len(node.Partition)+len(node.Order) == 0 && node.Frame.Default { // all rows have one frame
+		return nil
+	}
 	t := c.site.Args[0]
 	if phys := t.Phys; phys != types.Bytes && phys != types.Numeric && phys != types.Interval {
 		return nil
