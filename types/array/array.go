@@ -128,6 +128,19 @@ func AppendHeader(dst []byte, elem types.OID, dims []Dim, anyNull bool) []byte {
 	return dst
 }
 
+// AppendListHead appends all that precedes the datums of a one-dimensional array of n elements.
+func AppendListHead(dst []byte, elem types.OID, n int, nulls vector.Bitmap) []byte {
+	anyNull := nulls.Any()
+	if dst = AppendHeader(dst, elem, []Dim{{int32(n), 1}}, anyNull); anyNull {
+		start := len(dst)
+		dst = append(dst, make([]byte, (n+7)/8)...)
+		for k := range nulls.Below(n) {
+			dst[start+k/8] |= 1 << (k % 8)
+		}
+	}
+	return dst
+}
+
 // FromVector makes a one-dimensional array of all rows 0 to n-1 of v.
 func FromVector(elem types.OID, v *vector.Vector, n int) []byte {
 	return Append(nil, elem, []Dim{{int32(n), 1}}, v, vector.Sequence(nil, n))

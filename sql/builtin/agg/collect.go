@@ -1,8 +1,6 @@
 package agg
 
 import (
-	"slices"
-
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
@@ -15,7 +13,7 @@ func collections(t function.Table) {
 	t["string_agg(text,text)"] = agg(func(*function.Call) function.Aggregator { return &stringAgg{} })
 	t["string_agg(bytea,bytea)"] = t["string_agg(text,text)"]
 	t["array_agg(anynonarray)"] = agg(func(c *function.Call) function.Aggregator {
-		return &arrayAgg{bag: bag{t: c.Args[0]}, elem: elemType(c)}
+		return &arrayAgg{elem: elemType(c)}
 	})
 	t["array_agg(anyarray)"] = agg(func(c *function.Call) function.Aggregator { return &nestAgg{elem: elemType(c)} })
 }
@@ -48,7 +46,7 @@ func (a *stringAgg) Add(groups []int32, args []*vector.Vector, sel []int32) erro
 			return pgerr.New(pgerr.ProgramLimitExceeded, "out of memory").
 				WithDetail("Cannot enlarge string buffer containing %d bytes by %d more bytes.", have, more)
 		}
-		if a.some[g] {
+		if a.text[g] = withRoom(a.text[g], len(delimiter)+args[0].Len(int(i))); a.some[g] {
 			a.text[g] = append(a.text[g], delimiter...)
 		} else {
 			a.some[g], a.first[g] = true, append([]byte(nil), delimiter...)
@@ -109,124 +107,91 @@ func textSize(t []byte) int {
 	return cap(t)
 }
 
-// bag keeps the values of every group in the order they come.
-type bag struct {
-	t      *types.Type
-	values *vector.Vector
-	n      int
-	// The first rows, which came while there was only one group, are unlinked. The other rows of a group form a linked
-	// list: last has its last one, and previous the one before each. Links count those rows from 1, so that 0 is the end.
-	unlinked       int
-	last, previous []int32
-	list           []int32 // returned by rows
-}
-
-func (b *bag) Grow(n int) { b.last = grow(b.last, n) }
-
-// append copies some rows of v to the end of values. The caller must link them.
-func (b *bag) append(v *vector.Vector, rows []int32) {
-	if b.values == nil {
-		b.values = vector.New(b.t, max(64, len(rows)))
+// withRoom makes room for n more bytes. It doubles a buffer of moderate size, where append would copy it five times as often.
+func withRoom(b []byte, n int) []byte {
+	const least, maxDoubled = 32, 16 << 20
+	if cap(b)-len(b) >= n || len(b) > maxDoubled {
+		return b
 	}
-	b.values.Grow(b.n + len(rows))
-	b.values.Gather(b.n, v, rows)
-	if b.n += len(rows); len(b.last) == 1 {
-		b.unlinked = b.n
-	}
-	b.previous = grow(b.previous, b.n-b.unlinked)[:len(b.previous)]
-}
-
-// link makes the next row the last of a group.
-func (b *bag) link(group int32) {
-	b.previous = append(b.previous, b.last[group])
-	b.last[group] = int32(len(b.previous))
-}
-
-// rows returns the positions in values of a group's rows. They are valid until the next call.
-func (b *bag) rows(group int) []int32 {
-	list := b.list[:0]
-	if group == 0 {
-		list = slices.Grow(list, b.unlinked)
-		for row := range int32(b.unlinked) {
-			list = append(list, row)
-		}
-	}
-	start := len(list)
-	for link := b.last[group]; link > 0; link = b.previous[link-1] {
-		list = append(list, int32(b.unlinked)+link-1)
-	}
-	slices.Reverse(list[start:])
-	b.list = list
-	return list
-}
-
-func (b *bag) merge(o *bag, from, to int) {
-	if rows := o.rows(from); len(rows) > 0 {
-		b.append(o.values, rows)
-	}
-	for b.unlinked+len(b.previous) < b.n {
-		b.link(int32(to))
-	}
-}
-
-// tooLong reports whether some values are too many bytes for one array.
-func (b *bag) tooLong(rows []int32) bool {
-	if b.t.Phys != types.Bytes || b.values.HeapBytes() <= mostBytes {
-		return false
-	}
-	n := 0
-	for _, r := range rows {
-		n += b.values.Len(int(r))
-	}
-	return n > mostBytes
-}
-
-// Collected implements function.Collector.
-func (b *bag) Collected() int { return b.Size() }
-
-func (b *bag) Size() int {
-	n := 28*b.n + 24*len(b.last)
-	if b.values != nil {
-		n += b.values.HeapBytes()
-	}
-	return n
+	return append(make([]byte, 0, max(2*len(b), len(b)+n, least)), b...)
 }
 
 // arrayAgg gathers values into arrays, nulls included.
 type arrayAgg struct {
-	bag
-	elem *types.Type
+	elem   *types.Type
+	groups []elements
 }
 
+// elements are those of one array, in the order in which they came.
+type elements struct {
+	datums []byte // as in an array
+	nulls  vector.Bitmap
+	n      int
+}
+
+func (a *arrayAgg) Grow(n int) { a.groups = grow(a.groups, n) }
+
 func (a *arrayAgg) Add(groups []int32, args []*vector.Vector, sel []int32) error {
-	if a.append(args[0], sel); a.unlinked < a.n {
-		for _, g := range groups[:len(sel)] {
-			a.link(g)
+	const usual = 16 // the bytes of a datum, besides those of a string
+	v := args[0]
+	for k, i := range sel {
+		e, size := &a.groups[groups[k]], usual
+		if e.n++; v.Null(int(i)) {
+			e.nulls.Set(e.n - 1)
+			continue
+		} else if v.Phys() == types.Bytes {
+			size = v.Len(int(i)) + 1
 		}
+		if len(e.datums)+size > mostBytes {
+			return arrayTooLong()
+		}
+		e.datums = vector.AppendDatum(withRoom(e.datums, size), v, int(i))
 	}
 	return nil
 }
 
+func arrayTooLong() error {
+	return pgerr.Newf(pgerr.ProgramLimitExceeded, "array size exceeds the maximum allowed (%d)", mostBytes)
+}
+
 func (a *arrayAgg) Merge(other function.Aggregator, from, to int) error {
-	a.merge(&other.(*arrayAgg).bag, from, to)
+	e, o := &a.groups[to], &other.(*arrayAgg).groups[from]
+	if len(e.datums)+len(o.datums) > mostBytes {
+		return arrayTooLong()
+	}
+	for k := range o.nulls.Below(o.n) {
+		e.nulls.Set(e.n + k)
+	}
+	e.datums, e.n = append(e.datums, o.datums...), e.n+o.n
 	return nil
 }
 
 func (a *arrayAgg) Result(first, n int, out *vector.Vector) error {
-	var buffer []byte
-	for i := range n {
-		rows := a.rows(first + i)
-		if len(rows) == 0 {
+	var head []byte
+	for i, e := range a.groups[first : first+n] {
+		if e.n == 0 {
 			out.SetNull(i)
 			continue
 		}
-		if a.tooLong(rows) {
-			return pgerr.Newf(pgerr.ProgramLimitExceeded, "array size exceeds the maximum allowed (%d)", mostBytes)
-		}
-		buffer = array.Append(buffer[:0], a.elem.OID, []array.Dim{{Length: int32(len(rows)), Lower: 1}}, a.values, rows)
-		out.SetBytes(i, buffer)
+		head = array.AppendListHead(head[:0], a.elem.OID, e.n, e.nulls)
+		out.SetConcatenated(i, head, e.datums)
 	}
 	return nil
+}
+
+// Collected implements function.Collector.
+func (a *arrayAgg) Collected() (n int) {
+	for i := range a.groups {
+		n += len(a.groups[i].datums)
+	}
+	return n
+}
+
+func (a *arrayAgg) Size() (n int) {
+	for i := range a.groups {
+		n += 56 + textSize(a.groups[i].datums) + 8*cap(a.groups[i].nulls)
+	}
+	return n
 }
 
 // nestAgg gathers arrays of one shape into an array of a dimension more.
