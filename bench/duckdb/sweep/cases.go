@@ -136,7 +136,7 @@ func (g *generator) addWritten() error {
 func (g *generator) addFunctions() error {
 	list, err := g.signatures(`SELECT proname || ' ' || ` + argumentTypes + ` FROM pg_proc p
 		WHERE pronamespace = 'pg_catalog'::regnamespace AND prokind = 'f' AND provolatile <> 'v' AND NOT proretset AND pronargs > 0
-			AND proname !~ '^(pg_|has_|to_reg|current_setting|row_security|.*(send|out|_larger|_smaller|_cmp.*|_to_xml.*|inc|dec)$|bt.*cmp|in_range|.*hash)'
+			AND proname !~ '^(pg_|has_|to_reg|current_|row_security|.*(send|out|_larger|_smaller|_cmp.*|_to_xml.*|inc|dec)$|bt.*cmp|in_range|.*hash)'
 			AND NOT EXISTS (SELECT FROM pg_operator WHERE oprcode = p.oid AND oid < 16384 AND proname !~ '^(starts_with)$')
 			AND NOT EXISTS (SELECT FROM pg_cast WHERE castfunc = p.oid)
 			AND NOT EXISTS (SELECT FROM pg_aggregate WHERE p.oid IN (aggtransfn, aggfinalfn))

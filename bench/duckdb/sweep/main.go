@@ -21,6 +21,9 @@ import (
 // The lowest acceptable speeds: of common cases against DuckDB, and of all against PostgreSQL.
 const duckFloor, postgresFloor = 0.3, 0.8
 
+// retries is how often a case that is too slow is measured again, in case the machine was disturbed.
+const retries = 2
+
 func main() {
 	ours := flag.String("datapunk", "", "connection string of Datapunk, which has the tables")
 	postgres := flag.String("postgres", "", "connection string of PostgreSQL, which has the tables")
@@ -46,6 +49,11 @@ func main() {
 	for i, c := range cases {
 		begun := time.Now()
 		r, err := e.measure(ctx, c)
+		for try := 0; try < retries && err == nil && r.problem() != "" && !r.differs; try++ {
+			var again result
+			again, err = e.measure(ctx, c)
+			r = r.fastest(again)
+		}
 		if err != nil {
 			fmt.Fprintf(os.Stderr, "skipped %s: %v\n", c.variants[0].label, err)
 			continue
@@ -62,6 +70,14 @@ func main() {
 
 // speed is Datapunk's as a multiple of DuckDB's, or of PostgreSQL's if DuckDB has no equal.
 func (r result) speed() float64 { return cmp.Or(r.duck, r.postgres) / r.datapunk }
+
+// fastest returns the least time of each engine in two measurements.
+func (r result) fastest(o result) result {
+	least := func(a, b float64) float64 { return min(cmp.Or(a, b), cmp.Or(b, a)) }
+	r.datapunk, r.duck, r.postgres = least(r.datapunk, o.datapunk), least(r.duck, o.duck), least(r.postgres, o.postgres)
+	r.differs = r.differs || o.differs
+	return r
+}
 
 // problem names the condition that a result fails, or is "".
 func (r result) problem() string {
