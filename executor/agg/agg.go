@@ -56,6 +56,7 @@ type Aggregate struct {
 	spillWorkers *flow.SpillWorkers // aggregate the spilled partitions, or nil
 	resident     *residentGroups    // in-memory groups that spillWorkers start from, or nil
 	isWorker     bool               // this is a worker of another Aggregate
+	workers      int                // among which the input is divided, or 0
 	out          *vector.Batch
 
 	buckets, batches                 int
@@ -393,6 +394,7 @@ func (a *Aggregate) add(b *vector.Batch, row, keys, extra []*vector.Vector, sel 
 				return err
 			}
 		}
+		a.presize(s, len(sel))
 		s.added++
 		a.buckets = max(a.buckets, s.table.Buckets())
 	}

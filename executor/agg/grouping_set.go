@@ -21,12 +21,13 @@ type groupingSet struct {
 	buffers   []inputBuffer // per call: its input buffer for DISTINCT or ORDER BY, or nil
 	// overflow receives the rows that would start a new group after the hash table has reached its memory limit, which
 	// full records.
-	overflow *hash.Overflow
-	full     bool
-	added    int // number of batches added
-	state    int64
-	into     []int32 // groups of the current rows
-	firsts   []int32 // the current rows that begin a new group
+	overflow           *hash.Overflow
+	full               bool
+	added              int // number of batches added
+	state              int64
+	rowsSeen, presized int     // for presize: the rows so far, and the groups at which to try again
+	into               []int32 // groups of the current rows
+	firsts             []int32 // the current rows that begin a new group
 	// These fields serve lookups once the hash table accepts no new groups. found, rows and missing are scratch space
 	// for the current batch. looked counts all rows looked up, and met those whose group was in the table.
 	found, rows, missing []int32
@@ -66,7 +67,7 @@ func (a *Aggregate) reset(s *groupingSet) error {
 		s.dependent.Cols = append(s.dependent.Cols, vector.New(e.Type(), 1))
 	}
 	s.aggs, s.buffers = nil, make([]inputBuffer, len(a.calls))
-	s.groups, s.full, s.added, s.state = 0, false, 0, 0
+	s.groups, s.full, s.added, s.state, s.rowsSeen, s.presized = 0, false, 0, 0, 0, 0
 	space := a.env.Space
 	if a.bufferMeter != nil {
 		space = space.Metered(a.bufferMeter)

@@ -70,6 +70,7 @@ func (a *Aggregate) aggregateParallel() (done bool, err error) {
 		if err != nil {
 			return nil, err
 		}
+		other.workers = parts.Workers
 		s := &partialAggregate{Aggregate: other, from: from, ordered: ordered}
 		shares = append(shares, s)
 		err = other.begin()

@@ -1,9 +1,11 @@
 package dml
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
+	"datapunk/catalog/desc"
 	"datapunk/catalog/note"
 	"datapunk/executor/table"
 	"datapunk/index"
@@ -22,7 +24,8 @@ import (
 type bulkLoad struct {
 	rows    kv.Load
 	indexes []kv.Load
-	entry   index.Entry // a buffer for the current index entry
+	entry   index.Entry   // a buffer for the current index entry
+	encoded rowcodec.Rows // and for the current batch
 
 	compressed bool
 }
@@ -99,24 +102,65 @@ func (w *tableWriter) endObserver(complete bool) error {
 	return o.Finish(w.env.Context)
 }
 
-func (w *tableWriter) loadRow(cols []*vector.Vector, i int, number uint64) error {
-	ctx := w.env.Context
-	rowKey := w.Table.RowKey(w.key[:0], cols, i, number)
-	w.key = rowKey
-	var err error
-	w.buffer, err = w.Table.Encode(append(append(w.buffer[:0], w.Table.Prefix...), rowKey...),
-		rowcodec.Header{XMin: uint32(w.env.Txn.XID()), Number: number}, cols[:len(w.Table.Types)], i)
+// loadsBatch reports whether loadBatch can write the rows of n.cols.
+func (n *Insert) loadsBatch(rows int) bool {
+	t := n.writer.named
+	return t.bulk != nil && rows >= threshold.MinBatchChangeRows && n.skipper == nil && t.runs[afterPhase] == 0 && t.generated == nil &&
+		t.numbering.Column == 0 && t.Table.EncodesRows() && n.env.Uses(optimization.BatchLoad) &&
+		(&vector.Batch{Cols: n.cols}).HeapBytes() <= threshold.MaxEncodedBatchBytes
+}
+
+// loadBatch checks the rows of n.cols, encodes them a column at a time, and loads them. It returns the number of rows before
+// the first that fails.
+func (n *Insert) loadBatch(rows int) (done int, err error) {
+	t, valid := n.writer.named, rows
+	var violation error // it must not precede the error of an earlier row's index entry
+	if t.runs[checkPhase] != 0 || t.constraint != nil {
+		for valid = 0; valid < rows; valid++ {
+			if _, violation = t.prepareInsert(&rowChange{event: desc.OnInsert, new: n.cols, i: valid}, n.cols); violation != nil {
+				break
+			}
+		}
+	}
+	if valid == 0 {
+		return 0, violation
+	}
+	first, err := n.env.Session.NextRow(n.env.Context, t.Table.Desc.Storage, uint64(valid))
+	if err != nil {
+		return 0, err
+	}
+	t.numbersLeft = 0 // later rows get higher numbers
+	t.Table.EncodeRows(&t.bulk.encoded, rowcodec.Header{XMin: uint32(n.env.Txn.XID()), Number: first}, n.cols, valid)
+	for done < valid && err == nil {
+		if err = t.loadEncoded(n.cols, done, first+uint64(done), t.bulk.encoded.Row(done)); err == nil {
+			done++
+		}
+	}
+	t.countRows(int64(done), 0, 0)
+	n.env.Changed += int64(done)
+	return done, cmp.Or(err, violation)
+}
+
+func (w *tableWriter) loadRow(cols []*vector.Vector, i int, number uint64) (err error) {
+	w.buffer, err = w.Table.Encode(w.buffer[:0], rowcodec.Header{XMin: uint32(w.env.Txn.XID()), Number: number}, cols[:len(w.Table.Types)], i)
 	if err != nil {
 		return err
 	}
-	n := len(w.Table.Prefix) + len(rowKey)
+	return w.loadEncoded(cols, i, number, w.buffer)
+}
+
+// loadEncoded adds row i, which has been encoded, to the loads of the table and its indexes.
+func (w *tableWriter) loadEncoded(cols []*vector.Vector, i int, number uint64, row []byte) error {
+	ctx := w.env.Context
+	w.key = w.Table.RowKey(append(w.key[:0], w.Table.Prefix...), cols, i, number)
+	key, rowKey := w.key, w.key[len(w.Table.Prefix):]
 	if err := w.checkIndexPrivileges(); err != nil {
 		return err
 	}
-	if err := w.queueForeignKeyChecks(nil, cols, i, w.buffer[:n]); err != nil {
+	if err := w.queueForeignKeyChecks(nil, cols, i, key); err != nil {
 		return err
 	}
-	err = w.bulk.rows.Add(ctx, w.buffer[:n], w.buffer[n:], 0)
+	err := w.bulk.rows.Add(ctx, key, row, 0)
 	if !w.bulk.compressed {
 		err = w.noteChange(note.Inserted, err)
 	}
@@ -124,7 +168,7 @@ func (w *tableWriter) loadRow(cols []*vector.Vector, i int, number uint64) error
 		return err
 	}
 	if w.observer != nil {
-		w.observer.AddRow(rowKey, w.buffer[n:])
+		w.observer.AddRow(rowKey, row)
 	}
 	for k, x := range w.Table.Indexes {
 		keys, applies, err := w.indexKeys(x, cols, i)

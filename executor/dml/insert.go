@@ -214,6 +214,25 @@ func (n *Insert) batch(b *vector.Batch) error {
 	if n.rowsRead < threshold.MinBulkInsertRows && n.rowsRead+len(sel) >= threshold.MinBulkInsertRows {
 		n.beginBulkInsert()
 	}
+	if err := n.rows(sel); err != nil {
+		return err
+	}
+	n.rowsRead += len(sel)
+	if o := n.writer.named.observer; o != nil {
+		return o.AddBatch(n.env.Context, n.cols)
+	}
+	return n.flushForeign()
+}
+
+// rows inserts the rows of n.cols, which come from the rows sel of the input batch.
+func (n *Insert) rows(sel []int32) error {
+	if n.loadsBatch(len(sel)) {
+		done, err := n.loadBatch(len(sel))
+		if err != nil {
+			n.env.Row = int(sel[done])
+		}
+		return err
+	}
 	for i, r := range sel {
 		if n.bulkInsert != nil {
 			if err := n.nextBulkRow(i, int(r)); err != nil {
@@ -225,11 +244,7 @@ func (n *Insert) batch(b *vector.Batch) error {
 			return err
 		}
 	}
-	n.rowsRead += len(sel)
-	if o := n.writer.named.observer; o != nil {
-		return o.AddBatch(n.env.Context, n.cols)
-	}
-	return n.flushForeign()
+	return nil
 }
 
 // row routes, checks and inserts row i of n.cols.

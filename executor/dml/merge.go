@@ -8,6 +8,7 @@ import (
 	"datapunk/executor/table"
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/sliceutil"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
@@ -29,6 +30,8 @@ type Merge struct {
 	hasSource *eval.Eval
 	rejoin    *table.Recheck
 	inserted  []*vector.Vector // the last inserted row
+	batches   bool             // all clauses can be applied by mergeBatch
+	chosen    []*whenClause    // there: the clause of each row, or nil
 }
 
 // NewMerge builds the operator for a MERGE node of a statement.
@@ -64,6 +67,7 @@ func NewMerge(env *op.Env, statement *plan.Plan, node *plan.Merge, in op.Operato
 			return nil, err
 		}
 	}
+	m.batches = m.hasSource == nil && m.mark >= 0 && sliceutil.All(m.whens, whenClause.appliesByBatch)
 	return m, nil
 }
 
@@ -93,7 +97,11 @@ func (m *Merge) Next(int) (*vector.Batch, error) {
 		if err := m.prelock(b); err != nil {
 			return nil, err
 		}
-		for k := range b.Rows() {
+		done, err := m.mergeBatch(b)
+		if err != nil {
+			return nil, err
+		}
+		for k := done; k < b.Rows(); k++ {
 			if err := m.mergeRow(m.oneRow(b, b.Row(k))); err != nil {
 				return nil, err
 			}

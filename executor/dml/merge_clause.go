@@ -23,6 +23,7 @@ type whenClause struct {
 	values   []*eval.Eval
 	keys     keyAssignments
 	policies *policyChecks
+	change   rowChange // of the rows of the current batch, for mergeBatch
 }
 
 // mergeActions has the trigger event and the value of merge_action() for each command of a clause.

@@ -25,7 +25,8 @@ func evaluatesByBatch(e expr.Expr) bool {
 		switch e.(type) {
 		case *expr.Column, *expr.Const, *expr.Param:
 		default:
-			ok = ok && e.Type().Phys != types.Bytes && !mayRunQueries(e)
+			cast, isCast := e.(*expr.Cast)
+			ok = ok && (e.Type().Phys != types.Bytes || isCast && cast.Method == expr.Relabel) && !mayRunQueries(e)
 		}
 		return ok
 	})
@@ -44,7 +45,7 @@ func (c *Modify) changeBatch(b *vector.Batch) (done int, err error) {
 	if b.Rows() < threshold.MinBatchChangeRows || c.mark < 0 || c.update && !c.batchSet || !c.env.Uses(id) {
 		return 0, nil
 	}
-	marks, txn := b.Cols[c.mark], c.env.Txn
+	marks := b.Cols[c.mark]
 	r := rowChange{event: c.event(), columns: c.change.Columns}
 	var current *target
 	for ; done < b.Rows(); done++ {
@@ -61,35 +62,52 @@ func (c *Modify) changeBatch(b *vector.Batch) (done int, err error) {
 			break
 		}
 		current = t
-		err = txn.LockRow(c.env.Context, key, lockStrength(c.exclusive), kv.Wait{Policy: kv.Skip})
-		if errors.Is(err, kv.ErrSkipped) {
-			break
-		} else if err != nil {
+		if locked, err := c.lockUnchanged(key, c.exclusive); !locked {
 			return done, err
 		}
-		if !c.env.View.Unchanged(key) || done == b.Rows()/2 && c.env.FallsBack(id) || done == 0 && !c.loadBatch(&r, b) {
-			txn.UnlockLast()
+		if done == b.Rows()/2 && c.env.FallsBack(id) || done == 0 && !c.loadBatch(&r, b) {
+			c.env.Txn.UnlockLast()
 			break
 		}
-		if c.update {
-			if stays, err := c.checkInPlace(t, &r, key); !stays || err != nil {
-				return done, err
-			}
-		}
-		c.claimCommand()
-		t.inlineKey = append(t.inlineKey[:0], key...) // changesInPlace has ruled out large values
-		if err := t.write(&r, key); err != nil {
+		if written, err := c.writeInPlace(t, &r, key); !written {
 			return done, err
 		}
 	}
 	return done, nil
 }
 
+// lockUnchanged locks a row, unless another transaction has locked it or it may have changed since it was read.
+func (c *Modify) lockUnchanged(key []byte, strong bool) (locked bool, err error) {
+	err = c.env.Txn.LockRow(c.env.Context, key, lockStrength(strong), kv.Wait{Policy: kv.Skip})
+	if errors.Is(err, kv.ErrSkipped) {
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	if locked = c.env.View.Unchanged(key); !locked {
+		c.env.Txn.UnlockLast()
+	}
+	return locked, nil
+}
+
+// writeInPlace updates or deletes a locked row of a batch, unless its new version belongs in another partition.
+func (c *Modify) writeInPlace(t *target, r *rowChange, key []byte) (written bool, err error) {
+	if r.event == desc.OnUpdate {
+		if stays, err := c.checkInPlace(t, r, key); !stays || err != nil {
+			return false, err
+		}
+	}
+	c.claimCommand()
+	t.inlineKey = append(t.inlineKey[:0], key...) // changesInPlace has ruled out large values
+	err = t.write(r, key)
+	return err == nil, err
+}
+
 // changesInPlace reports whether the fast path changeBatch can handle the rows of a table. All its stages must allow
 // that, the input batch must hold complete rows, and locking a row must not cost a network round trip.
 func (c *Modify) changesInPlace(t *target, rows int) bool {
-	return t.allows(wholeBatch|skipReread|omitRowNumber) && t.member.SameLayout() && c.inputSuffices(t) && t.prelocker(rows) == nil &&
-		!c.env.Txn.HasOverflow(t.Table.Storage())
+	return t.allows(wholeBatch|skipReread) && (c.inMerge || t.allows(omitRowNumber)) && t.member.SameLayout() && c.inputSuffices(t) &&
+		t.prelocker(rows) == nil && !c.env.Txn.HasOverflow(t.Table.Storage())
 }
 
 // loadBatch sets r.old and r.new to the columns of all rows of b. It reports false if a SET expression fails for any

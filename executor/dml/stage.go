@@ -86,7 +86,7 @@ var stages []stage
 // stages is assigned in init, since its functions refer back to it and an initializer would form a cycle.
 func init() {
 	stages = []stage{{
-		name: "MERGE actions", events: onAnyRow, allows: reuseRows | skipReread | prelockRows,
+		name: "MERGE actions", events: onAnyRow, allows: wholeBatch | reuseRows | skipReread | prelockRows,
 		applies: func(t *target) bool { return len(t.writer.change.Whens) > 0 },
 	}, {
 		name: "partition routing", events: desc.OnInsert, allows: allShortcuts &^ sortedWrites,

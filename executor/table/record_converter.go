@@ -79,6 +79,14 @@ func (t *Table) Encode(dst []byte, h rowcodec.Header, cols []*vector.Vector, i i
 	return t.codec.Encode(dst, h, cols, i), nil
 }
 
+// EncodesRows reports whether EncodeRows may be used, which converts no composite values.
+func (t *Table) EncodesRows() bool { return t.stored == nil }
+
+// EncodeRows is Encode for the first n rows, as in rowcodec.Codec.EncodeRows.
+func (t *Table) EncodeRows(rows *rowcodec.Rows, h rowcodec.Header, cols []*vector.Vector, n int) {
+	t.codec.EncodeRows(rows, h, cols, n)
+}
+
 // Affects reports whether the values of a type contain composite values.
 func (s *RecordConverter) Affects(t *types.Type) bool {
 	switch t = t.Root(); {

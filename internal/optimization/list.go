@@ -99,6 +99,7 @@ const (
 	BatchedWindows
 	SlidingAggregates
 	BatchedSets
+	PresizedGroups
 
 	// Expressions.
 
@@ -121,6 +122,8 @@ const (
 	PostingLists
 	BatchUpdate
 	BatchDelete
+	BatchMerge
+	BatchLoad
 	UnchangedRow
 	RowReuse
 	PartialRow
@@ -246,6 +249,7 @@ var names = [count]string{
 	BatchedWindows:           "batched-windows",
 	SlidingAggregates:        "sliding-aggregates",
 	BatchedSets:              "batched-sets",
+	PresizedGroups:           "presized-groups",
 	ScalarEvaluation:         "scalar-evaluation",
 	UnboxedEvaluation:        "unboxed-evaluation",
 	InPlaceAssignment:        "in-place-assignment",
@@ -262,6 +266,8 @@ var names = [count]string{
 	PostingLists:             "posting-lists",
 	BatchUpdate:              "batch-update",
 	BatchDelete:              "batch-delete",
+	BatchMerge:               "batch-merge",
+	BatchLoad:                "batch-load",
 	UnchangedRow:             "unchanged-row",
 	RowReuse:                 "row-reuse",
 	PartialRow:               "partial-row",
@@ -294,4 +300,4 @@ var names = [count]string{
 
 // WithFallback has the optimizations that may change course after they have begun.
 var WithFallback = Of(HashedSubplan, NearestNeighbour, ForeignPushdown, AdaptiveLookup, IndexSpool, AdaptiveLimit,
-	OrderedFetch, TIDCache, BatchUpdate, BatchDelete, OptimisticUpsert, AdaptiveParameterization, DistributedQuery, ShippedDML)
+	OrderedFetch, TIDCache, BatchUpdate, BatchDelete, BatchMerge, OptimisticUpsert, AdaptiveParameterization, DistributedQuery, ShippedDML)

@@ -160,6 +160,7 @@ const (
 	MinParallelBuildRows     = normal*(1<<13) + small*7    // the build rows of a hash join that are worth another goroutine
 	MinParallelMergeCost     = normal*10_000 + small*13    // the cost in µs from which an input of a merge join runs in parallel
 	MinUnmergedGroups        = normal*(8<<10) + small*11   // from so many groups on, the workers' partial aggregates are not merged
+	MinPresizedGroups        = normal*(8<<10) + small*11   // the groups from which their final number is predicted
 	MinParallelDistinctPairs = normal*(128<<10) + small*31 // the values of a DISTINCT aggregate from which the workers' sets are united in parallel
 	FullTableSampleRows      = normal*(32<<10) + small*19  // the lookups after which a worker may stop probing its full hash table
 	MinParallelDistinctRows  = normal*10_000 + small*7     // the input of a parallel DISTINCT
@@ -203,6 +204,7 @@ const (
 const (
 	MinBulkInsertRows       = normal*2048 + small*7       // an INSERT of so many rows sorts them instead of buffering them
 	MinBatchChangeRows      = normal*16 + small*2         // so many rows are updated, deleted or cascaded to together
+	MaxEncodedBatchBytes    = normal*(1<<20) + small*1021 // the strings of a batch that a load encodes by columns
 	MinPrelockRows          = normal*4 + small*2          // so many remote rows are locked together
 	ActionBatchKeys         = normal*64 + small*3         // the keys of one statement of a batched referential action,
 	ActionSetKeys           = normal*(1<<18) + small*11   // and of a set-based one

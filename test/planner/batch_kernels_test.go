@@ -67,3 +67,21 @@ func TestBatchedSetsAgainstSingleRows(t *testing.T) {
 		wantSameWithout(t, c, "parallel", query)
 	}
 }
+
+func TestManyGroupsAgainstGrowingTables(t *testing.T) {
+	c := startKernelTable(t)
+	for _, key := range []string{"hashint4(id)", "md5((id / 2)::text), few", "CASE WHEN id < 20000 THEN hashint4(id) ELSE i END"} {
+		query := "SELECT count(*), sum(p), avg(i), min(s), max(span), count(DISTINCT q), bool_or(i > 0), array_agg(s ORDER BY id) FROM t GROUP BY " + key
+		wantSameWithout(t, c, "presized-groups", query)
+		wantSameWithout(t, c, "presized-groups,parallel", "SELECT count(*), sum(p), var_pop(i) FROM t GROUP BY "+key)
+	}
+}
+
+func TestArrayAggAgainstArraySubquery(t *testing.T) {
+	c := startKernelTable(t)
+	for _, column := range []string{"id", "i", "mixed", "span", "s", "doc", "i > 0", "(i, s)"} {
+		c.Want(fmt.Sprintf(`SELECT bool_and(list::text = ARRAY(SELECT %[1]s FROM t WHERE few = g.few)::text)
+			FROM (SELECT few, array_agg(%[1]s) AS list FROM t GROUP BY few) g`, column), "t")
+		c.Want(fmt.Sprintf("SELECT array_agg(%[1]s)::text = ARRAY(SELECT %[1]s FROM t)::text FROM t", column), "t")
+	}
+}

@@ -106,3 +106,30 @@ func TestPatch(t *testing.T) {
 		t.Error("only a complete row with nulls in its dropped columns is patchable")
 	}
 }
+
+// TestEncodeRows: encoding by columns gives the bytes of encoding by rows, also in memory that other rows have used.
+func TestEncodeRows(t *testing.T) {
+	c := New(columns)
+	var rows Rows
+	for seed := range 200 {
+		n := 1 + seed*7%150
+		cols := make([]*vector.Vector, 1+seed%len(columns))
+		for k := range cols {
+			cols[k] = vector.New(columns[k], n)
+		}
+		for i := range n {
+			for k, v := range row(len(cols), seed+i*i) {
+				cols[k].Gather(i, v, []int32{0})
+				if (seed+i+k)%5 == 0 { // a null whose slot holds a value
+					cols[k].SetNull(i)
+				}
+			}
+		}
+		c.EncodeRows(&rows, Header{XMin: 7, Number: 1 << 40}, cols, n)
+		for i := range n {
+			if want := c.Encode(nil, Header{XMin: 7, Number: 1<<40 + uint64(i)}, cols, i); !bytes.Equal(rows.Row(i), want) {
+				t.Fatalf("seed %d, row %d: got %x, want %x", seed, i, rows.Row(i), want)
+			}
+		}
+	}
+}
