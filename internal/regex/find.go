@@ -29,7 +29,7 @@ func (m *Matcher) Next(from int, spans []int) (bool, error) {
 	}
 	re, s := m.re, m.s
 	if re.isLit {
-		k := strings.Index(s[from:], re.literal)
+		k := re.indexLiteral(s[from:])
 		if k < 0 {
 			return false, nil
 		}

@@ -1,5 +1,10 @@
 package regex
 
+import (
+	"strings"
+	"unicode/utf8"
+)
+
 // facts finds what can be searched for as a string: whether the pattern is one,
 // with what every match begins, and what each contains. Searching for a string is
 // many times as fast as a DFA.
@@ -14,7 +19,57 @@ func (re *Regexp) facts(p *parser) {
 	re.prefix, re.required = f.prefix, f.longest
 	if f.whole && re.groups == 0 {
 		re.literal, re.isLit = f.prefix, true
+	} else if re.groups == 0 {
+		re.literal, re.caseBits = caselessLiteral(p.top.branches[0], p.sets.list)
+		re.isLit = re.literal != ""
 	}
+}
+
+// caselessLiteral returns the string in lower case, and its caseBits, if each item is an ASCII character or both cases of an ASCII letter.
+func caselessLiteral(items []item, sets []runeSet) (literal, caseBits string) {
+	const maxLength = 32 // indexLiteral may compare so many bytes at each position
+	var text, bits [maxLength]byte
+	if len(items) > maxLength {
+		return "", ""
+	}
+	for k, it := range items {
+		if it.none || it.what != itemSet || !it.once() {
+			return "", ""
+		}
+		set := sets[it.set]
+		r, one := set.single()
+		if len(set) == 2 {
+			upper, first := set[:1].single()
+			r, one = set[1:].single()
+			one, bits[k] = one && first && 'A' <= upper && upper <= 'Z' && r == upper|0x20, 0x20
+		}
+		if text[k] = byte(r); !one || r >= utf8.RuneSelf {
+			return "", ""
+		}
+	}
+	return string(text[:len(items)]), string(bits[:len(items)])
+}
+
+// indexLiteral returns the position of the first match of a literal pattern, or -1.
+func (re *Regexp) indexLiteral(s string) int {
+	text, bits := re.literal, re.caseBits
+	if bits == "" {
+		return strings.Index(s, text)
+	}
+	first, firstBit := text[0], bits[0]
+	for i := range len(s) - len(text) + 1 {
+		if s[i]|firstBit != first {
+			continue
+		}
+		k := 1
+		for k < len(text) && s[i+k]|bits[k] == text[k] {
+			k++
+		}
+		if k == len(text) {
+			return i
+		}
+	}
+	return -1
 }
 
 // factFinder walks over what every match contains.

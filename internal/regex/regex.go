@@ -76,6 +76,7 @@ type Regexp struct {
 	anchored bool // a match begins at the start of the subject alone
 
 	literal  string // what the pattern is, if isLit
+	caseBits string // of each byte of literal: 0x20 if either case matches, or else 0; empty if all are 0
 	isLit    bool
 	prefix   string // every match begins with it
 	required string // every match contains it

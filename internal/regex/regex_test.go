@@ -267,3 +267,36 @@ func FuzzRegex(f *testing.F) {
 		alike(t, pattern, subject, Flags(flags))
 	})
 }
+
+// A pattern that is searched for as a string in either case finds what the automaton finds, which an empty group requires.
+func TestCaselessLiterals(t *testing.T) {
+	r := rand.New(rand.NewSource(1))
+	text := func(n int, pieces ...string) (s string) {
+		for range n {
+			s += pieces[r.Intn(len(pieces))]
+		}
+		return s
+	}
+	literals := 0
+	for range 5000 {
+		pattern, flags := text(1+r.Intn(3), "a", "A", "k", "@", "`", "1", " ", "é", "[Aa]", "[Ab]", "[@`]"), Advanced|Flags(r.Intn(2))*Fold
+		subject := text(r.Intn(12), "a", "A", "b", "k", "K", "\u212a", "@", "`", "1", "\x11", " ", "É", "é")
+		var spans [2][2]int
+		for i, p := range []string{pattern, pattern + "()"} {
+			re, err := Compile(p, flags)
+			if err == nil {
+				_, err = re.Matcher(nil).Find(subject, 0, spans[i][:])
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			literals += min(len(re.caseBits), 1)
+		}
+		if spans[0] != spans[1] {
+			t.Fatalf("%q in %q with flags %d: got %v, want %v", pattern, subject, flags, spans[0], spans[1])
+		}
+	}
+	if literals < 1000 {
+		t.Errorf("only %d patterns were literals", literals)
+	}
+}
