@@ -195,7 +195,7 @@ func (n *Node) Size() int {
 
 // Encode returns the stored form.
 func (n *Node) Encode() []byte {
-	return n.append(binary.BigEndian.AppendUint32(nil, uint32(n.Size())))
+	return n.append(binary.BigEndian.AppendUint32(make([]byte, 0, 64), uint32(n.Size())))
 }
 
 // Key returns a string that equal queries share. Equality ignores weights and prefix flags.

@@ -64,20 +64,24 @@ func (s *scanner) word() (word string, ok bool, err error) {
 	case s.query && operator(c), s.web && c == '"':
 		return "", false, s.syntax()
 	}
-	var b strings.Builder
+	var b strings.Builder // the word up to its last backslash
+	start := s.at
 	for first := true; s.at < len(s.text); first = false {
 		c := s.text[s.at]
 		if !first && (s.space() > 0 || c == ':' || s.query && operator(c) || s.web && c == '"') {
 			break
 		}
 		if c == '\\' && !s.web {
+			b.WriteString(s.text[start:s.at])
 			if err := s.escape(); err != nil {
 				return "", false, err
 			}
+			start = s.at
 		}
-		s.character(&b)
+		_, n := utf8.DecodeRuneInString(s.text[s.at:])
+		s.at += n
 	}
-	return b.String(), true, nil
+	return b.String() + s.text[start:s.at], true, nil
 }
 
 func (s *scanner) character(b *strings.Builder) {

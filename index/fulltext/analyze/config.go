@@ -8,6 +8,7 @@ package analyze
 import (
 	"iter"
 	"slices"
+	"sync"
 
 	"datapunk/internal/ctype"
 )
@@ -35,7 +36,12 @@ type Word struct {
 // that cannot be kept.
 func (a Analyzer) Words(text string, after, longest int, tooLong func()) iter.Seq[Word] {
 	return func(yield func(Word) bool) {
-		r := a.Read(text, longest, tooLong)
+		r := readers.Get().(*Reader)
+		defer func() {
+			*r = Reader{}
+			readers.Put(r)
+		}()
+		a.begin(r, text, longest, tooLong)
 		for r.Next() {
 			if !r.Known {
 				continue
@@ -66,7 +72,7 @@ type Reader struct {
 
 	config  *Configuration
 	revised bool
-	text    *Tokenizer
+	text    Tokenizer
 	longest int
 	tooLong func()
 	// ahead are tokens that were read to find phrases.
@@ -78,7 +84,14 @@ type Reader struct {
 
 // Read begins with a text. tooLong is told of tokens that have more than longest bytes, which are left out.
 func (a Analyzer) Read(text string, longest int, tooLong func()) *Reader {
-	r := &Reader{config: a.Config, revised: a.Revised, text: NewTokenizer(text, a.Config.Ctype), longest: longest, tooLong: tooLong}
+	return a.begin(new(Reader), text, longest, tooLong)
+}
+
+// readers are zero. Allocating one would be a tenth of the work for a short text.
+var readers = sync.Pool{New: func() any { return new(Reader) }}
+
+func (a Analyzer) begin(r *Reader, text string, longest int, tooLong func()) *Reader {
+	r.config, r.revised, r.text, r.longest, r.tooLong = a.Config, a.Revised, *NewTokenizer(text, a.Config.Ctype), longest, tooLong
 	r.Tokens, r.ahead, r.Lexemes = r.tokenRoom[0][:0], r.tokenRoom[1][:0], r.lexemeRoom[:0]
 	return r
 }

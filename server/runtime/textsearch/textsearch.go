@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"unicode/utf8"
 
 	"datapunk/catalog/desc"
@@ -51,6 +52,9 @@ func (f Loader) Current() (types.OID, error) {
 // The process-wide caches, by cacheKey. An entry is valid while its descriptors are unchanged.
 var dictionaries, configurations sync.Map
 
+// lastBuiltin is the built-in configuration that was last found in configurations. Functions ask for it for each row.
+var lastBuiltin atomic.Pointer[cachedConfiguration]
+
 type cacheKey struct {
 	oid  types.OID
 	kind ctype.Kind
@@ -64,6 +68,7 @@ type (
 		made *analyze.Dictionary
 	}
 	cachedConfiguration struct {
+		key   cacheKey
 		of    *desc.SearchConfig
 		parts []*analyze.Dictionary
 		made  *analyze.Configuration
@@ -156,8 +161,12 @@ func (f dictionarySource) Dictionary(name string) (*analyze.Dictionary, error) {
 
 // Configuration returns a configuration by OID.
 func (f Loader) Configuration(oid types.OID) (*analyze.Configuration, error) {
+	if last := lastBuiltin.Load(); last != nil && last.key == f.key(oid) {
+		return last.made, nil
+	}
 	kept, ok := configurations.Load(f.key(oid))
 	if ok && oid < desc.FirstUser {
+		lastBuiltin.Store(kept.(*cachedConfiguration))
 		return kept.(*cachedConfiguration).made, nil
 	}
 	snapshot, err := f.env.Catalog()
@@ -171,7 +180,7 @@ func (f Loader) Configuration(oid types.OID) (*analyze.Configuration, error) {
 	if ok && kept.(*cachedConfiguration).of == of && f.current(kept.(*cachedConfiguration).parts) {
 		return kept.(*cachedConfiguration).made, nil
 	}
-	c := &cachedConfiguration{of: of, made: &analyze.Configuration{Ctype: dictionarySource(f).Ctype()}}
+	c := &cachedConfiguration{key: f.key(oid), of: of, made: &analyze.Configuration{Ctype: dictionarySource(f).Ctype()}}
 	for kind, list := range of.Dictionaries {
 		for _, id := range list {
 			d, err := f.Dictionary(id)

@@ -174,7 +174,7 @@ func Document(env *function.Env, config types.OID, revised bool, gap int, texts 
 	if err != nil {
 		return nil, err
 	}
-	var found []textsearch.Occurrence
+	found := make([]textsearch.Occurrence, 0, 16)
 	after := 0
 	for _, text := range texts {
 		before := len(found)
