@@ -43,11 +43,14 @@ func AppendDatum(dst []byte, v *Vector, i int) []byte {
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(x.Micros))
 		return binary.LittleEndian.AppendUint32(dst, uint32(x.Zone))
 	case types.Bytes:
-		b := v.Bytes(i)
-		dst = binary.AppendUvarint(dst, uint64(len(b)))
-		return append(dst, b...)
+		return AppendBytesDatum(dst, v.Bytes(i))
 	}
 	return dst
+}
+
+// AppendBytesDatum is AppendDatum for a string.
+func AppendBytesDatum(dst, b []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
 }
 
 // DecodeDatum reads into row i what AppendDatum wrote and returns the rest, or

@@ -132,21 +132,37 @@ type elements struct {
 func (a *arrayAgg) Grow(n int) { a.groups = grow(a.groups, n) }
 
 func (a *arrayAgg) Add(groups []int32, args []*vector.Vector, sel []int32) error {
-	const usual = 16 // the bytes of a datum, besides those of a string
-	v := args[0]
-	for k, i := range sel {
-		e, size := &a.groups[groups[k]], usual
-		if e.n++; v.Null(int(i)) {
-			e.nulls.Set(e.n - 1)
-			continue
-		} else if v.Phys() == types.Bytes {
-			size = v.Len(int(i)) + 1
+	for from, to := 0, 0; from < len(sel); from = to {
+		for to++; to < len(sel) && groups[to] == groups[from]; {
+			to++
 		}
-		if len(e.datums)+size > mostBytes {
-			return arrayTooLong()
+		if err := a.groups[groups[from]].add(args[0], sel[from:to]); err != nil {
+			return err
 		}
-		e.datums = vector.AppendDatum(withRoom(e.datums, size), v, int(i))
 	}
+	return nil
+}
+
+func (e *elements) add(v *vector.Vector, rows []int32) error {
+	const usual = 16 // the bytes of a datum that is no string
+	datums := e.datums
+	for k, i := range rows {
+		switch {
+		case v.Null(int(i)):
+			e.nulls.Set(e.n + k)
+		case v.Phys() == types.Bytes:
+			b := v.Bytes(int(i))
+			if len(datums)+len(b) >= mostBytes {
+				return arrayTooLong()
+			}
+			datums = vector.AppendBytesDatum(withRoom(datums, len(b)+1), b)
+		case len(datums) >= mostBytes:
+			return arrayTooLong()
+		default:
+			datums = vector.AppendDatum(withRoom(datums, usual), v, int(i))
+		}
+	}
+	e.datums, e.n = datums, e.n+len(rows)
 	return nil
 }
 
