@@ -80,3 +80,13 @@ func TestStatementUsage(t *testing.T) {
 		n.Run("ALTER EXTENSION pg_stat_statements UPDATE TO '1.11'")
 	}
 }
+
+// A join first looks whether its cheaper side has any row. If that runs a WITH query, the run counts.
+func TestAnalyzeCTEStartedByJoin(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run("CREATE TABLE t AS SELECT g AS id FROM generate_series(1, 5000) g; ANALYZE t")
+	plan := n.Run(`EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF) WITH w AS MATERIALIZED (SELECT g FROM generate_series(1, 50000) g)
+		SELECT count(*) FROM w JOIN (SELECT max(id) AS id FROM t, generate_series(1, 100) g GROUP BY g) s ON id = g`)
+	wantPattern(t, plan, `CTE w\n.*Function Scan.*\(actual rows=50000 loops=1\)`)
+}

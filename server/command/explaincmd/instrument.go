@@ -2,6 +2,7 @@ package explaincmd
 
 import (
 	"cmp"
+	"maps"
 	"sync"
 	"time"
 
@@ -21,7 +22,7 @@ type Instrumentation struct {
 	mu     sync.Mutex
 	list   []*instrumented
 	work   map[plan.Node]*nodeWork
-	paused bool // only per-worker clones are counted meanwhile
+	paused map[plan.Node]bool // of these nodes, only per-worker clones are counted meanwhile
 }
 
 // Wrap instruments an operator.
@@ -111,7 +112,7 @@ func (m *instrumented) elapsed(since datetime.Timestamp) time.Duration {
 // Open begins a run.
 func (m *instrumented) Open() error {
 	defer m.work.enter().leave()
-	if m.all.paused {
+	if m.all.paused[m.node] {
 		return m.in.Open()
 	}
 	m.Loops++
@@ -126,7 +127,7 @@ func (m *instrumented) Open() error {
 // Next counts rows.
 func (m *instrumented) Next(budget int) (*vector.Batch, error) {
 	defer m.work.enter().leave()
-	if !m.clone && m.all.paused {
+	if !m.clone && m.all.paused[m.node] {
 		return m.in.Next(budget)
 	}
 	t := m.clock()
@@ -142,10 +143,13 @@ func (m *instrumented) Next(budget int) (*vector.Batch, error) {
 	return b, err
 }
 
-// Unseen implements op.Measured.
+// Unseen implements op.Measured. CTEs and subplans that run meanwhile still count, since their results are kept.
 func (m *instrumented) Unseen(run func() error) error {
-	m.all.paused = true
-	defer func() { m.all.paused = false }()
+	before := m.all.paused
+	defer func() { m.all.paused = before }()
+	m.all.paused = map[plan.Node]bool{}
+	maps.Copy(m.all.paused, before)
+	plan.Walk(m.node, func(n plan.Node) { m.all.paused[n] = true })
 	if in, ok := m.in.(*instrumented); ok { // EXPLAIN ANALYZE that is itself traced
 		return in.Unseen(run)
 	}
