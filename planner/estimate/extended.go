@@ -30,6 +30,7 @@ func All(conds []expr.Expr, find Lookup) float64 {
 	var list []clause
 	ends := map[expr.ColumnID][2]float64{} // the selectivities of each column's upper and lower bound
 	var open openBounds
+	var lists valueLists
 	for i, c := range conds {
 		sel := Selectivity(c, find)
 		if k, ok := matchClause(c, find); ok {
@@ -42,11 +43,16 @@ func All(conds []expr.Expr, find Lookup) float64 {
 			}
 			both[end] = min(both[end], sel)
 			ends[id] = both
+		} else if id := matchValueList(c); id != 0 {
+			lists.add(id, sel)
 		} else if sel == DefaultRange && !withinRow(c, find) && open.add(c) {
 			s *= DefaultBetween
 		} else if !open.has(c) {
 			s *= sel
 		}
+	}
+	for _, l := range lists {
+		s *= l.selectivity
 	}
 	s *= open.unpairedSelectivity()
 	for id, both := range ends {

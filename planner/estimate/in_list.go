@@ -93,3 +93,53 @@ func subquerySelectivity(n *expr.Subquery, find Lookup) float64 {
 	}
 	return half
 }
+
+// valueLists has the least selectivity among each column's lists of values. Two lists for one column, as from a view and a dashboard's
+// filter, usually contain each other, and their product would be far too low.
+type valueLists []valueList
+
+type valueList struct {
+	column      expr.ColumnID
+	selectivity float64
+}
+
+func (l *valueLists) add(column expr.ColumnID, selectivity float64) {
+	for i, other := range *l {
+		if other.column == column {
+			(*l)[i].selectivity = min(other.selectivity, selectivity)
+			return
+		}
+	}
+	*l = append(*l, valueList{column, selectivity})
+}
+
+// matchValueList returns the column that a predicate restricts to some constants, by =, IN or OR. Otherwise it returns 0.
+func matchValueList(e expr.Expr) (id expr.ColumnID) {
+	var call *expr.Call
+	var values expr.Expr
+	switch n := e.(type) {
+	case *expr.Or:
+		for i, arm := range n.Args {
+			other := matchValueList(arm)
+			if other == 0 || i > 0 && other != id {
+				return 0
+			}
+			id = other
+		}
+		return id
+	case *expr.AnyAll:
+		if !n.All {
+			call, values = n.Call, n.Array
+		}
+	case *expr.Call:
+		if len(n.Args) == 2 {
+			call, values = n, n.Args[1]
+		}
+	}
+	if _, constant := values.(*expr.Const); constant && Equality(call) {
+		if c, ok := column(call.Args[0]); ok {
+			return c.ID
+		}
+	}
+	return 0
+}

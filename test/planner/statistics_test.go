@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"datapunk/internal/testsize"
+	"datapunk/server/nodetest"
 	"datapunk/server/servertest"
 )
 
@@ -90,4 +91,11 @@ func TestTriedEstimates(t *testing.T) {
 	}
 	// A function that fails on the statistics' values fails only for a row that comes to it.
 	servertest.Exec(t, conn, "SELECT FROM t WHERE id < 0 AND substr(phone, 1, -1) = '1'")
+}
+
+func TestTwoListsForOneColumn(t *testing.T) {
+	c := nodetest.Connect(t, servertest.Start(t))
+	c.Run("CREATE TABLE t AS SELECT g % 50 AS a, g / 100 AS b FROM generate_series(0, 4999) g; ANALYZE t")
+	wantPattern(t, c.Run("EXPLAIN SELECT * FROM t WHERE a IN (1, 2, 3, 4) AND (a = 1 OR a = 2)"), ` rows=(19\d|200) `)
+	wantPattern(t, c.Run("EXPLAIN SELECT * FROM t WHERE a IN (1, 2, 3, 4) AND (b = 1 OR b = 2)"), ` rows=16 `)
 }
