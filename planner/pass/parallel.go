@@ -73,6 +73,10 @@ func markDrained(n plan.Node) {
 	switch n := n.(type) {
 	case *plan.Project, *plan.Filter:
 		markDrained(n.Inputs()[0])
+	case *plan.Append:
+		for _, in := range n.List {
+			markDrained(in)
+		}
 	case *plan.Window:
 		n.Drained = true
 		markDrained(n.Input)
@@ -104,6 +108,9 @@ func (x *Context) markParallel(n plan.Node, serial bool) bool {
 		left := x.markParallel(n.Left, serial)
 		rescanned := n.Method == plan.NestLoop && n.Rescans()
 		if !rescanned {
+			if n.Method == plan.HashJoin {
+				markDrained(n.Right)
+			}
 			n.ParallelBuild = x.markParallel(n.Right, serial) && !x.NoParallelHash && ParallelSafe(n.RightKeys) &&
 				!slices.ContainsFunc(n.On, isSerialKey)
 		}
@@ -142,7 +149,8 @@ func (x *Context) markParallel(n plan.Node, serial bool) bool {
 		x.markPartialDistinct(n.Input, serial)
 		return false
 	case *plan.SetOp:
-		if n.All {
+		markDrained(n.Left)
+		if markDrained(n.Right); n.All {
 			x.markParallel(n.Left, serial)
 		} else {
 			x.markPartialDistinct(n.Left, serial)
