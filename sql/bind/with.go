@@ -6,10 +6,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
-	"datapunk/catalog/desc"
-	"datapunk/internal/maputil"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/stack"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -107,74 +104,6 @@ func (b *Binder) cteColumns(cte *logical.CTE, n *pg.CommonTableExpr, targets []l
 		cte.Cols = append(cte.Cols, logical.Col{ID: t.ID, Name: name, Type: t.Expr.Type(), Mod: t.Expr.Mod(), Collation: t.Expr.Collation(), Number: int16(i + 1)})
 	}
 	return nil
-}
-
-// definition is the parse tree of a WITH query, with its scope.
-type definition struct {
-	node *pg.CommonTableExpr
-	at   scope
-}
-
-func (b *Binder) noteDefinition(cte *logical.CTE, at scope, n *pg.CommonTableExpr) {
-	maputil.Put(&b.definitions, cte, &definition{n, at})
-}
-
-// maxCopiedLevels bounds the nested queries that are bound again for each reader of a cheap WITH query.
-const maxCopiedLevels = 8
-
-// selectsColumns reports whether a query returns all rows of one stored table, with little computation. Reading that table again
-// costs less than storing the rows, and each reader can use its indexes, column segments and statistics.
-func selectsColumns(q *logical.Query, levels int) bool {
-	if levels == 0 || q.Command != logical.Select || len(q.From) != 1 || q.Where != nil || q.Grouped || q.Distinct || q.SetReturning || q.SetOp != nil ||
-		q.Limit != nil || q.Offset != nil || len(q.On)+len(q.OrderBy)+len(q.Windows)+len(q.CTEs)+len(q.Outer) > 0 || !q.Effects().Pure() ||
-		slices.ContainsFunc(q.Targets, func(t logical.Target) bool { return isExpensive(t.Expr) }) {
-		return false
-	}
-	switch f := q.From[0].(type) {
-	case *logical.TableRef:
-		return f.Sample == nil && len(f.Secure) == 0 && f.Relation.OID >= desc.FirstUser && (f.Relation.Kind == desc.Table || f.Relation.Kind == desc.MatView)
-	case *logical.SubqueryRef:
-		return selectsColumns(f.Query, levels-1)
-	case *logical.CTERef:
-		return f.CTE.Inlined() && selectsColumns(f.CTE.Query, levels-1)
-	}
-	return false
-}
-
-// isExpensive reports whether an expression has a subquery, a user's function, or more than a few calls.
-func isExpensive(e expr.Expr) bool {
-	const few = 3
-	calls := 0
-	expr.Walk(e, func(e expr.Expr) bool {
-		if _, ok := e.(*expr.Call); ok {
-			calls++
-		}
-		return calls <= few
-	})
-	return calls > few || logical.Observable(e)
-}
-
-// ownCopy binds a WITH query again for each reader but the first, if it is NOT MATERIALIZED, part of such a query, or cheap to
-// repeat. The planner derives facts by column ID, and those of one reader need not hold for another.
-func (b *Binder) ownCopy(c *logical.CTE) (*logical.CTE, error) {
-	d := b.definitions[c]
-	if d == nil || !b.Inline || !c.Inlined() || c.Materialized == 0 && b.copying == 0 && (b.KeepCTEs || !selectsColumns(c.Query, maxCopiedLevels)) {
-		return c, nil
-	}
-	if err := stack.Check(); err != nil {
-		return nil, err
-	}
-	at := d.at
-	b.copying++
-	b.needs.begin()
-	own, err := b.plainCTE(&at, d.node)
-	if b.copying--; err != nil {
-		return nil, err
-	}
-	b.needs.end(own)
-	own.Materialized = c.Materialized
-	at.q.out.CTEs = append(at.q.out.CTEs, own)
-	return own, nil
 }
 
 // cteRef binds a reference to a WITH query, with new column IDs.

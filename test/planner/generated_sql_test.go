@@ -181,11 +181,15 @@ func TestSharedCTEs(t *testing.T) {
 	c.Run("CREATE TABLE t (id int PRIMARY KEY, n int, s text); INSERT INTO t SELECT i, i % 3, i FROM generate_series(1, 1000) i; ANALYZE t")
 	const readers = " SELECT a.s, b.n FROM w a, w b WHERE a.id = 5 AND b.id = a.id + 2"
 	for with, inlined := range map[string]bool{
-		"WITH w AS (SELECT * FROM t)":                                   true,
-		"WITH v AS (SELECT * FROM t), w AS (SELECT id, n, s FROM v)":    true,
-		"WITH w AS MATERIALIZED (SELECT * FROM t)":                      false,
-		"WITH w AS (SELECT *, random() FROM t)":                         false,
-		"WITH w AS (SELECT *, 1 / n AS unused FROM t WHERE s LIKE '_')": false,
+		"WITH w AS (SELECT * FROM t)":                                             true,
+		"WITH v AS (SELECT * FROM t), w AS (SELECT id, n, s FROM v)":              true,
+		"WITH w AS (SELECT t.* FROM t JOIN t u USING (id))":                       true,
+		"WITH w AS (SELECT t.* FROM t, t u WHERE t.id = u.id AND t.n <= u.id)":    true,
+		"WITH w AS (SELECT t.* FROM t JOIN t u USING (id) WHERE u.n > 0)":         false,
+		"WITH w AS (SELECT t.* FROM t JOIN t u ON t.id <= u.id AND t.id >= u.id)": false,
+		"WITH w AS MATERIALIZED (SELECT * FROM t)":                                false,
+		"WITH w AS (SELECT *, random() FROM t)":                                   false,
+		"WITH w AS (SELECT *, 1 / n AS unused FROM t WHERE s LIKE '_')":           false,
 	} {
 		c.Want(with+readers, "5|1")
 		if plan := c.Run("EXPLAIN " + with + readers); strings.Contains(plan, "CTE Scan") == inlined {
