@@ -113,7 +113,7 @@ func TestExcludes(t *testing.T) {
 		low := r.Int64N(800) - 400
 		high := low + r.Int64N(200)
 		want := !slices.ContainsFunc(values, func(x int64) bool { return low <= x && x <= high })
-		if got := NewFilterOf(v, n, 1e6, 0).Excludes(low, high); got != want {
+		if got := NewFilterOf(v, n, 1e6, 0, 0).Excludes(low, high); got != want {
 			t.Fatalf("%v excludes %d to %d: %v", values, low, high, got)
 		}
 	}

@@ -57,9 +57,20 @@ const (
 	cachedBits    = 1 << 20 // bitmap size that fits in the CPU cache; up to it, each probe allows bitsPerKey
 )
 
-// NewFilterOf returns a filter of the first n values of v. asked is the expected number of probes.
-func NewFilterOf(v *vector.Vector, n int, asked float64, collation types.OID) *Filter {
+// LargeFilterBytes returns the memory that is worth reserving for a filter of so many keys, or 0 if an ordinary one suffices. With it,
+// the keys of a large table still get a bitmap, which a scan in their order reads sequentially.
+func LargeFilterBytes(keys int) int64 {
+	const most = 128 << 20
+	if bytes := min(int64(keys)*bitsPerKey/8, most); bytes > maxFilterBits/8 {
+		return bytes
+	}
+	return 0
+}
+
+// NewFilterOf returns a filter of the first n values of v. asked is the expected number of probes, and reserved is 0 or LargeFilterBytes.
+func NewFilterOf(v *vector.Vector, n int, asked float64, reserved int64, collation types.OID) *Filter {
 	most := uint64(min(float64(n)*bitsPerKey+asked*bitsPerRow+min(asked*bitsPerKey, cachedBits), maxFilterBits-1))
+	most = max(most, 8*uint64(reserved))
 	f := &Filter{}
 	switch v.Phys() {
 	case types.Int16:
@@ -104,7 +115,7 @@ func number[T int16 | int32 | int64](f *Filter, values []T, v *vector.Vector, n 
 
 // keepNumbers writes to out the rows of sel whose integer is in the exact bitmap. It is branch-free, since matches are
 // unpredictable.
-func keepNumbers[T int16 | int32 | int64](f *Filter, v *vector.Vector, sel, out []int32) []int32 {
+func keepNumbers[T int16 | int32 | int64](f *Filter, v *vector.Vector, sel []int32, marks []uint64, out []int32) []int32 {
 	values, mask := vector.Of[T](v), v.Mask()
 	least, beyond, words, n := uint64(f.least), f.span+1, f.words, 0
 	out = slices.Grow(out[:0], len(sel))[:len(sel)]
@@ -123,6 +134,13 @@ func keepNumbers[T int16 | int32 | int64](f *Filter, v *vector.Vector, sel, out 
 			}
 		}
 		return out[:n]
+	}
+	if beyond > cachedBits && n == 0 {
+		for _, i := range sel {
+			d := min(uint64(int64(values[int(i)&mask]))-least, beyond)
+			marks[i] = words[d/64] >> (d % 64) & 1
+		}
+		return keepMarked(sel, marks, out)
 	}
 	for _, i := range sel {
 		// This computes min(value - least, beyond). The compiler would use a branch for min, since an address depends
@@ -204,17 +222,26 @@ func (f *Filter) Keep(v *vector.Vector, sel []int32, hashes []uint64, out []int3
 	if f.numbers {
 		switch v.Phys() {
 		case types.Int16:
-			return keepNumbers[int16](f, v, sel, out)
+			return keepNumbers[int16](f, v, sel, hashes, out)
 		case types.Int32:
-			return keepNumbers[int32](f, v, sel, out)
+			return keepNumbers[int32](f, v, sel, hashes, out)
 		}
-		return keepNumbers[int64](f, v, sel, out)
+		return keepNumbers[int64](f, v, sel, hashes, out)
 	}
 	kernel.Hash(v, sel, hashes, true, f.collation)
+	for _, i := range sel {
+		hashes[i] = uint64(f.bit(hashes[i]))
+	}
+	return keepMarked(sel, hashes, out)
+}
+
+// keepMarked writes to out the rows of sel whose mark is 1. Marking is a pass of its own, since cache misses overlap only if no
+// store's address depends on them.
+func keepMarked(sel []int32, marks []uint64, out []int32) []int32 {
 	out, n := slices.Grow(out[:0], len(sel))[:len(sel)], 0
 	for _, i := range sel {
 		out[n] = i
-		n += f.bit(hashes[i])
+		n += int(marks[i])
 	}
 	return out[:n]
 }

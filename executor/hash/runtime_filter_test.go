@@ -13,7 +13,7 @@ import (
 func TestFilter(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for round := range 200 {
-		n, span := 1+r.IntN(500), []int64{1, 60, 3000, 1 << 40}[round%4]
+		n, span := 1+r.IntN(500), []int64{1, 60, 3000, 1 << 26, 1 << 40}[round%5]
 		least := []int64{0, -50, math.MaxInt64 - 1<<41, math.MinInt64}[r.IntN(4)]
 		in, there := vector.New(types.Int8, n), map[int64]bool{}
 		for i := range n {
@@ -25,7 +25,7 @@ func TestFilter(t *testing.T) {
 				there[x] = true
 			}
 		}
-		f := NewFilterOf(in, n, 4000, 0)
+		f := NewFilterOf(in, n, 4000, LargeFilterBytes(300_000), 0)
 		if len(there) > 0 && f.numbers != (span < 1<<40) {
 			t.Fatalf("round %d: numbers within %d", round, span)
 		}
@@ -33,6 +33,7 @@ func TestFilter(t *testing.T) {
 		for i := range vector.Size {
 			vector.Of[int64](asked)[i] = least + r.Int64N(2*span) - span/2
 		}
+		copy(vector.Of[int64](asked)[2:], vector.Of[int64](in)[:n])
 		vector.Of[int64](asked)[0], vector.Of[int64](asked)[1] = math.MinInt64, math.MaxInt64
 		kept := map[int32]bool{}
 		for _, i := range f.Keep(asked, vector.Sequence(nil, vector.Size), make([]uint64, vector.Size), nil) {

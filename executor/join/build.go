@@ -80,18 +80,36 @@ func (h *Hash) built() {
 	}
 }
 
+// builtWithLargeFilters is builtWithFilters with large bitmaps, if the build side has many keys and the join has the memory.
+func (h *Hash) builtWithLargeFilters(parallel bool) ([]*hash.Filter, error) {
+	b := &h.build
+	each := hash.LargeFilterBytes(b.rows.N)
+	if each == 0 || len(h.node.Filters) == 0 {
+		return h.builtWithFilters(parallel, 0), nil
+	}
+	size := b.table.Grown(0) + spill.Size(b.rows)
+	if !h.memory.Claim(b.rows.N, size+each*int64(len(h.node.Filters))) {
+		each = 0
+	}
+	list := h.builtWithFilters(parallel, each)
+	for _, f := range list {
+		size += min(int64(f.Size()), each)
+	}
+	return list, h.memory.Hold(size)
+}
+
 // builtWithFilters finishes the hash table, and returns the runtime filters on its keys for the probe-side scans. After
 // a large parallel build the two are built concurrently, unless a key is of type numeric: reading such a column may
 // change its representation, which would be a data race.
-func (h *Hash) builtWithFilters(parallel bool) (list []*hash.Filter) {
+func (h *Hash) builtWithFilters(parallel bool, reserved int64) (list []*hash.Filter) {
 	keys := h.build.table.Keys
 	if !parallel || keys.N < threshold.MinParallelBuildRows || len(h.node.Filters) == 0 ||
 		slices.ContainsFunc(keys.Cols, func(v *vector.Vector) bool { return v.Phys() == types.Numeric }) {
 		h.built()
-		return h.filters(0)
+		return h.filters(0, reserved)
 	}
 	wait := op.RunAsync(func() error {
-		list = h.filters(0)
+		list = h.filters(0, reserved)
 		return nil
 	})
 	h.built()

@@ -184,7 +184,10 @@ func (h *Hash) Open() error {
 		}
 	}
 	h.right.in.Close()
-	filters := h.builtWithFilters(parallel)
+	filters, err := h.builtWithLargeFilters(parallel)
+	if err != nil {
+		return err
+	}
 	if err := h.indexCandidates(); err != nil {
 		return err
 	}
@@ -214,12 +217,13 @@ func (h *Hash) openLeft(filters []*hash.Filter) error {
 
 // filters builds the runtime filters, with which probe-side scans drop rows that cannot match, from the build rows in
 // memory. If the join is spilling and more keys will be added, later is their expected total; otherwise it is 0.
-func (h *Hash) filters(later int) (list []*hash.Filter) {
+// reserved is the memory that each filter may have beyond the usual.
+func (h *Hash) filters(later int, reserved int64) (list []*hash.Filter) {
 	t := h.build.table
 	for _, f := range h.node.Filters {
 		keys, under := t.Keys.Cols[f.Key], h.node.Equals[f.Key].InputCollation()
 		if later == 0 {
-			list = append(list, hash.NewFilterOf(keys, t.Len(), h.node.Left.Estimate().Rows, under))
+			list = append(list, hash.NewFilterOf(keys, t.Len(), h.node.Left.Estimate().Rows, reserved, under))
 			continue
 		}
 		filter := hash.NewFilter(later, under)

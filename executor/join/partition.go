@@ -82,7 +82,7 @@ func (h *Hash) spill(first func() (*vector.Batch, []*vector.Vector, []*vector.Ve
 		est *= float64(1 + h.env.Space.Helpers)
 	}
 	bits := max(h.memory.Bits(int64(min(est, 1<<50))), h.memory.Bits(0))
-	filters := h.filters(max(4*h.build.rows.N, int(min(2*h.node.Right.Estimate().Rows, 1<<30))))
+	filters := h.filters(max(4*h.build.rows.N, int(min(2*h.node.Right.Estimate().Rows, 1<<30))), 0)
 	observe := func(keys []*vector.Vector, n int, sel []int32) {
 		for i, f := range filters {
 			f.Add(keys[h.node.Filters[i].Key], n, sel)
