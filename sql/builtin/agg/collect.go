@@ -120,6 +120,8 @@ func withRoom(b []byte, n int) []byte {
 type arrayAgg struct {
 	elem   *types.Type
 	groups []elements
+	// These are the bytes of all datums, and the memory that all groups have allocated.
+	collected, allocated int
 }
 
 // elements are those of one array, in the order in which they came.
@@ -136,15 +138,27 @@ func (a *arrayAgg) Add(groups []int32, args []*vector.Vector, sel []int32) error
 		for to++; to < len(sel) && groups[to] == groups[from]; {
 			to++
 		}
-		if err := a.groups[groups[from]].add(args[0], sel[from:to]); err != nil {
+		e := &a.groups[groups[from]]
+		a.count(e, -1)
+		err := e.add(args[0], sel[from:to])
+		if a.count(e, 1); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// count adds the sizes of a group to the totals, or with a sign of -1 removes them.
+func (a *arrayAgg) count(e *elements, sign int) {
+	a.collected += sign * (len(e.datums) + 8*len(e.nulls))
+	a.allocated += sign * (textSize(e.datums) + 8*cap(e.nulls))
+}
+
 func (e *elements) add(v *vector.Vector, rows []int32) error {
-	const usual = 16 // the bytes of a datum that is no string
+	const usual = 16               // the bytes of a datum that is no string
+	if e.n+len(rows) > mostBytes { // nulls have no datum
+		return arrayTooLong()
+	}
 	datums := e.datums
 	for k, i := range rows {
 		switch {
@@ -172,9 +186,11 @@ func arrayTooLong() error {
 
 func (a *arrayAgg) Merge(other function.Aggregator, from, to int) error {
 	e, o := &a.groups[to], &other.(*arrayAgg).groups[from]
-	if len(e.datums)+len(o.datums) > mostBytes {
+	if max(len(e.datums)+len(o.datums), e.n+o.n) > mostBytes {
 		return arrayTooLong()
 	}
+	a.count(e, -1)
+	defer a.count(e, 1)
 	for k := range o.nulls.Below(o.n) {
 		e.nulls.Set(e.n + k)
 	}
@@ -196,19 +212,9 @@ func (a *arrayAgg) Result(first, n int, out *vector.Vector) error {
 }
 
 // Collected implements function.Collector.
-func (a *arrayAgg) Collected() (n int) {
-	for i := range a.groups {
-		n += len(a.groups[i].datums)
-	}
-	return n
-}
+func (a *arrayAgg) Collected() int { return a.collected }
 
-func (a *arrayAgg) Size() (n int) {
-	for i := range a.groups {
-		n += 56 + textSize(a.groups[i].datums) + 8*cap(a.groups[i].nulls)
-	}
-	return n
-}
+func (a *arrayAgg) Size() int { return 56*len(a.groups) + a.allocated }
 
 // nestAgg gathers arrays of one shape into an array of a dimension more.
 type nestAgg struct {
