@@ -147,9 +147,10 @@ func (m *instrumented) Next(budget int) (*vector.Batch, error) {
 func (m *instrumented) Unseen(run func() error) error {
 	before := m.all.paused
 	defer func() { m.all.paused = before }()
-	m.all.paused = map[plan.Node]bool{}
-	maps.Copy(m.all.paused, before)
-	plan.Walk(m.node, func(n plan.Node) { m.all.paused[n] = true })
+	paused := map[plan.Node]bool{}
+	maps.Copy(paused, before)
+	plan.Walk(m.node, func(n plan.Node) { paused[n] = true })
+	m.all.paused = paused
 	if in, ok := m.in.(*instrumented); ok { // EXPLAIN ANALYZE that is itself traced
 		return in.Unseen(run)
 	}
