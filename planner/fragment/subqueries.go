@@ -42,6 +42,9 @@ func Subqueries(q *logical.Query) (list []Nested) {
 			}
 			add(f.Query, f.Cols, conds)
 		case *logical.CTERef:
+			if f.CTE.Barrier {
+				conds = nil
+			}
 			if f.CTE.Inlined() {
 				add(f.CTE.Query, f.Cols, conds)
 			}

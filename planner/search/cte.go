@@ -29,7 +29,7 @@ func (s *Search) cteScan(f *logical.CTERef, conds []expr.Expr) (plan.Node, error
 		return s.estimator.Filter(addMark(node, f.Mark), conds), nil
 	}
 	if f.CTE.Inlined() {
-		q, rest := s.predicates.PushDown(f.CTE.Query, f.Cols, conds)
+		q, rest := s.predicates.PushIntoSubquery(f.CTE.Query, &logical.SubqueryRef{Cols: f.Cols, Barrier: f.CTE.Barrier}, conds)
 		node, err := s.query(q)
 		if err != nil {
 			return nil, err

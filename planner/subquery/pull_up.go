@@ -54,7 +54,7 @@ func (rw *Rewriter) Flatten(item logical.FromItem, leaves []logical.FromItem,
 			}
 		}
 	case *logical.CTERef:
-		if f.CTE.Inlined() && (rw.IsSimple(f.CTE.Query) || rw.mayHoldOperand(f.CTE.Query)) && (rw.NullableDepth == 0 ||
+		if f.CTE.Inlined() && !f.CTE.Barrier && (rw.IsSimple(f.CTE.Query) || rw.mayHoldOperand(f.CTE.Query)) && (rw.NullableDepth == 0 ||
 			clause.PlainTargets(f.CTE.Query) && f.Mark == 0) && rw.reserveGrowth(f.CTE.Query, f.Cols) {
 			rw.pullUp(f.CTE.Query, f.Cols, f.Mark)
 			for _, inner := range f.CTE.Query.From {

@@ -34,10 +34,15 @@ const (
 
 // worthCopying reports whether another reader should get its own copy of a query that returns all rows of a stored table, or of an
 // equijoin of a few. Reading those again costs no more than storing the rows, and each reader can use their indexes, column segments
-// and statistics, and filter them by its own joins. The planner still computes a join once if the readers' plans for it are equal.
-func (d *definition) worthCopying(q *logical.Query) bool {
+// and statistics, and filter them by its own joins.
+func (d *definition) worthCopying(q *logical.Query) (worth, isJoin bool) {
 	var r unfilteredRead
-	return r.query(q, maxCopiedLevels) && (r.tables == 1 && r.conditions == 0 || r.tables > 1 && r.equalities >= r.tables-1 && d.copies < maxJoinCopies)
+	if !r.query(q, maxCopiedLevels) {
+		return false, false
+	} else if r.tables == 1 {
+		return r.conditions == 0, false
+	}
+	return r.equalities >= r.tables-1 && d.copies < maxJoinCopies, true
 }
 
 // unfilteredRead counts the parts of a query. Its methods report false if that does more than join tables and compute cheap expressions.
@@ -106,8 +111,15 @@ func isExpensive(e expr.Expr) bool {
 // repeat. The planner derives facts by column ID, and those of one reader need not hold for another.
 func (b *Binder) ownCopy(c *logical.CTE) (*logical.CTE, error) {
 	d := b.definitions[c]
-	if d == nil || !b.Inline || !c.Inlined() || c.Materialized == 0 && b.copying == 0 && (b.KeepCTEs || !d.worthCopying(c.Query)) {
+	if d == nil || !b.Inline || !c.Inlined() {
 		return c, nil
+	}
+	if c.Materialized == 0 {
+		worth, isJoin := d.worthCopying(c.Query)
+		if b.copying == 0 && (b.KeepCTEs || !worth) {
+			return c, nil
+		}
+		c.Barrier = c.Barrier || isJoin && b.copying == 0
 	}
 	if err := stack.Check(); err != nil {
 		return nil, err
@@ -121,7 +133,7 @@ func (b *Binder) ownCopy(c *logical.CTE) (*logical.CTE, error) {
 		return nil, err
 	}
 	b.needs.end(own)
-	own.Materialized = c.Materialized
+	own.Materialized, own.Barrier = c.Materialized, c.Barrier
 	at.q.out.CTEs = append(at.q.out.CTEs, own)
 	return own, nil
 }

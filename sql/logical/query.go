@@ -345,8 +345,10 @@ type CTE struct {
 	Materialized int8 // 1 MATERIALIZED, -1 NOT MATERIALIZED
 	References   int
 	Changes      bool // INSERT, UPDATE, DELETE
-	ColAlias     bool
-	Trail        *SearchCycleColumns // of SEARCH and CYCLE, or nil
+	// Barrier marks an inlined join that PostgreSQL would materialize. A reader's condition that can fail must not see the rows that it removes.
+	Barrier  bool
+	ColAlias bool
+	Trail    *SearchCycleColumns // of SEARCH and CYCLE, or nil
 }
 
 // Inlined reports whether the query is planned in place of its single reference. The binder makes a copy of a NOT MATERIALIZED

@@ -196,6 +196,11 @@ func TestSharedCTEs(t *testing.T) {
 			t.Errorf("%s:\n%s", with, plan)
 		}
 	}
+	// A condition that can fail sees only joined rows.
+	c.Run("CREATE TABLE positive AS VALUES (1), (2); ANALYZE positive")
+	for _, reader := range []string{"w WHERE 2 / n > 0", "w JOIN positive ON 2 / n = column1", "positive WHERE EXISTS (SELECT FROM w WHERE id <= 3 AND 2 / n = column1)"} {
+		wantSameWithout(t, c, "shared-cte-inlining", "WITH w AS (SELECT t.* FROM t JOIN positive ON n = column1) SELECT count(*) FROM "+reader+" UNION ALL SELECT count(*) FROM "+reader)
+	}
 }
 
 func TestBatchKernelsAgainstGeneralOnes(t *testing.T) {
