@@ -25,6 +25,8 @@ type Cache struct {
 		sync.Mutex
 		of   map[columnName]*cached
 		size int64
+		// borrowed is capacity beyond Limit, which may be recalled at any time. displaced counts the entries that made room for others.
+		borrowed, displaced int64
 	}
 }
 
@@ -104,7 +106,9 @@ func (c *Cache) insert(name columnName, value any, size int64) {
 	if c.mu.of == nil {
 		c.mu.of = map[columnName]*cached{}
 	}
-	c.evictTo(c.Limit - size)
+	entries := len(c.mu.of)
+	c.evictTo(c.Limit + c.mu.borrowed - size)
+	c.mu.displaced += int64(entries - len(c.mu.of))
 	c.mu.of[name] = &cached{value: value, size: size}
 	c.mu.size += size
 }
@@ -153,7 +157,22 @@ func (c *Cache) Resize(limit int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.Limit = limit
-	c.evictTo(limit)
+	c.evictTo(limit + c.mu.borrowed)
+}
+
+// SetBorrowed sets the capacity beyond the limit.
+func (c *Cache) SetBorrowed(bytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mu.borrowed = bytes
+	c.evictTo(c.Limit + bytes)
+}
+
+// Usage returns the bytes that the cache holds, its capacity, and how many entries have been evicted for new ones.
+func (c *Cache) Usage() (bytes, capacity, displaced int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.mu.size, c.Limit + c.mu.borrowed, c.mu.displaced
 }
 
 // evictTo needs the lock.

@@ -72,3 +72,17 @@ func TestCache(t *testing.T) {
 		t.Error("a column that is gone stays")
 	}
 }
+
+func TestCacheWithBorrowedMemory(t *testing.T) {
+	c := Cache{Limit: 1000}
+	c.SetBorrowed(1000)
+	for n := range 12 {
+		c.put(columnName{segment: n}, n, 200-entryBytes)
+	}
+	if bytes, capacity, displaced := c.Usage(); bytes != 2000 || capacity != 2000 || displaced != 2 {
+		t.Errorf("%d of %d bytes, %d displaced", bytes, capacity, displaced)
+	}
+	if c.SetBorrowed(0); c.Size() != 1000 {
+		t.Errorf("%d bytes after the recall", c.Size())
+	}
+}

@@ -21,7 +21,7 @@ const askHotKeys = "list its hot keys"
 
 func (s *service) openCaches() {
 	initial := storeOptions(s.options, nil, nil)
-	s.caches = &cachecontrol.Controller{DB: s.db, Catalog: s.engine.Catalog, Settings: s.configuration, Memory: s.engine.Memory,
+	s.caches = &cachecontrol.Controller{DB: s.db, Columns: &s.engine.Maintenance.Segments.Cache, Catalog: s.engine.Catalog, Settings: s.configuration, Memory: s.engine.Memory,
 		Defaults: cachecontrol.Sizes{Rows: initial.RowCacheBytes, Blocks: initial.CacheBytes},
 		Warmer:   warming.New(s.db.RowCache(), s.options.Data), Clock: s.clock, Logf: s.journal.Printf}
 	s.caches.Apply()

@@ -25,6 +25,7 @@ type Sizes struct{ Rows, Blocks int64 }
 // Controller steers the caches of an open store.
 type Controller struct {
 	DB       *txn.DB
+	Columns  ColumnCache
 	Catalog  *store.Store
 	Settings setting.Source
 	Memory   *budget.Account // of statements; pays for growth beyond Defaults
@@ -35,8 +36,8 @@ type Controller struct {
 
 	mu                sync.Mutex
 	closed            bool
-	rows              *rowCache
-	fixed             bool   // a setting gives the size of the row cache, which then borrows nothing
+	borrower          *borrower
+	fixed             bool   // a setting gives the size of the row cache, and then no cache borrows
 	resized           int64  // by how much Defaults.Blocks has changed
 	growth            Sizes  // relative to Defaults; may be negative
 	catalogs, charged int64  // the capacity for unused catalogs, and what statements have given up for the excess of all
@@ -80,11 +81,11 @@ func (c *Controller) Apply() {
 		return
 	}
 	settings := ReadSettings(c.Settings)
-	if c.rows == nil {
-		c.rows = newRowCache(c.DB, c.Memory)
+	if c.borrower == nil {
+		c.borrower = newBorrower(c.DB, c.Columns, c.Memory)
 	}
 	if c.fixed = settings.Rows.Capacity > 0; c.fixed {
-		c.rows.loan.Shrink(0)
+		c.borrower.loan.Shrink(0)
 	}
 	c.resize(settings)
 	c.chargeCatalogs()
@@ -92,7 +93,7 @@ func (c *Controller) Apply() {
 		c.version, c.pinned = version, c.pinnedStorages()
 	}
 	settings.Rows.Capacity = max(c.Defaults.Rows+c.growth.Rows, minRows)
-	c.rows.configure(mvcc.CacheOptions{Options: settings.Rows, Pinned: c.pinned})
+	c.borrower.configure(mvcc.CacheOptions{Options: settings.Rows, Pinned: c.pinned})
 }
 
 // SetCatalogCapacity sets the memory that loaded catalogs may take without charge. Those that no session uses are evicted beyond it.
@@ -117,12 +118,12 @@ func (c *Controller) chargeCatalogs() {
 	c.charged = due
 }
 
-// borrow lets the row cache grow into the memory that statements do not use.
+// borrow lets the caches grow into the memory that statements do not use.
 func (c *Controller) borrow() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.closed && !c.fixed {
-		c.rows.borrow()
+		c.borrower.borrow()
 	}
 }
 
@@ -197,7 +198,7 @@ func (c *Controller) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closed = true
-	c.rows.loan.Close()
+	c.borrower.loan.Close()
 	c.report(c.Warmer.Close(c.Clock.Now()))
 }
 
