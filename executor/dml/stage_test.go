@@ -140,7 +140,7 @@ func TestShortcuts(t *testing.T) {
 		{"UPDATE t SET a = 1", desc.OnUpdate, nil, wholeBatch | partialRows},
 		{"DELETE FROM t", desc.OnDelete, selfReference, 0},
 		{"MERGE INTO t USING (SELECT 1) s ON true WHEN MATCHED THEN DELETE", desc.OnDelete, nil,
-			allShortcuts &^ (reuseRows | skipReread | prelockRows)},
+			allShortcuts &^ (wholeBatch | reuseRows | skipReread | prelockRows)},
 	} {
 		if got := allShortcuts &^ openWriter(t, newWorld(t), c.sql, c.events, c.edit).named.allowed; got != c.forbidden {
 			t.Errorf("%s forbids %09b, want %09b", c.sql, got, c.forbidden)
