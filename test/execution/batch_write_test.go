@@ -56,7 +56,7 @@ func TestBatchMerge(t *testing.T) {
 		wantSameEffects(t, n.Conn, "MERGE INTO t USING "+m[0]+" u ON t.id = u.id "+m[1], digest, "disabled_optimizations = 'batch-merge'", "forced_fallbacks = 'batch-merge'")
 	}
 
-	// A row that another transaction changes gets its clause anew.
+	// After a concurrent update or delete, the WHEN conditions are evaluated again for that row.
 	other, done := n.As("postgres"), make(chan error)
 	n.Run("BEGIN; UPDATE t SET a = 50 WHERE id = 1501; DELETE FROM t WHERE id = 1502")
 	go func() {
