@@ -85,3 +85,14 @@ func TestArrayAggAgainstArraySubquery(t *testing.T) {
 		c.Want(fmt.Sprintf("SELECT array_agg(%[1]s)::text = ARRAY(SELECT %[1]s FROM t)::text FROM t", column), "t")
 	}
 }
+
+// The build side has enough keys, in a wide enough range, for a runtime filter larger than the usual limit.
+func TestLargeRuntimeFilter(t *testing.T) {
+	testsize.Slow(t)
+	c := nodetest.Connect(t, servertest.Start(t))
+	c.Run(`CREATE TABLE keys AS SELECT nullif(g, 7) * 200 AS k FROM generate_series(1, 200001) g;
+		CREATE TABLE facts WITH (datapunk.columnar = on) AS SELECT g AS id, nullif(abs(hashint4(g)) % 900000, 5) * 50 AS k FROM generate_series(1, 500003) g; ANALYZE`)
+	for _, filter := range []string{"", " WHERE id % 3 = 0"} {
+		wantSameWithout(t, c, "predicate-transfer", "SELECT id FROM facts JOIN keys USING (k)"+filter)
+	}
+}
